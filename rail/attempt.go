@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 
 	"railyard/supervision"
 	"railyard/wire"
@@ -22,6 +23,8 @@ type attempt struct {
 	// ctx is canceled when the attempt ends, which aborts a dial or handshake in progress.
 	ctx    context.Context
 	cancel context.CancelFunc
+	// broken is the error with which the connection has ended by itself, if it has.
+	broken atomic.Pointer[error]
 
 	mu sync.Mutex
 	// mu guards the remaining fields.
@@ -155,7 +158,10 @@ func (a *attempt) run(link Link, lost func(error)) bool {
 	if a.ended {
 		return false
 	}
-	a.conn.Run(link, lost)
+	a.conn.Run(link, func(err error) {
+		a.broken.Store(&err)
+		lost(err)
+	})
 	return true
 }
 

@@ -178,6 +178,9 @@ func (r *railActor) retire(m *Retire) {
 // fail closes a child's connection at once, and makes its actor fail, so that every failure passes through the supervisor.
 func (r *railActor) fail(c *transportChild, cause error) {
 	a := c.attempt.Load()
+	if first := a.broken.Load(); first != nil { // its report is still in the transport's mailbox
+		cause = *first
+	}
 	f := a.failure(cause)
 	a.end(f)
 	r.system.Root.Send(c.pid, &fail{attempt: a, failure: f})

@@ -401,3 +401,19 @@ func (fx *fixture) checkGenerationsIncrease(t *testing.T) {
 		}
 	}
 }
+
+func TestConnectionsOwnErrorIsTheCauseIfTheRailFailsItFirst(t *testing.T) {
+	runBareTransport(t, func(fx *fixture, pid *actor.PID, c *transportChild, failures *[]any) {
+		a, conn := c.attempt.Load(), newFakeConn()
+		a.connection().Close()
+		require.True(fx.t, a.adopt(conn))
+		require.True(fx.t, a.run(fakeLink{}, func(error) {})) // the report never reaches the transport
+		conn.breakWith(errCable)
+		synctest.Wait()
+		c.pid = pid
+		(&railActor{system: fx.system}).fail(c, ErrSuperseded)
+		synctest.Wait()
+		require.Len(fx.t, *failures, 1)
+		require.ErrorIs(fx.t, (*failures)[0].(error), errCable)
+	})
+}

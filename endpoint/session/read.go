@@ -24,6 +24,7 @@ type frameReader struct {
 	busyAt   time.Duration // since when it has been delivering without telling the peer; 0: it is not delivering
 	pollNext bool          // more is likely to arrive soon, so polling beats sleeping
 	err      error         // a stream error, which is returned after the messages before it have been delivered
+	failure  error         // the same error, kept as the cause of the generation's end
 	rejected bool          // the error was caused by the first uncounted frame
 	canceled []wire.OpID   // the peer's canceled puts whose Verdict waits for this read to end
 }
@@ -113,6 +114,7 @@ func (r *frameReader) proceed(err error) ([]Delivery, error) {
 	}
 	if err != nil {
 		r.err, r.rejected = err, blamesFrame(err)
+		r.failure = err
 	}
 	if g.acks.pending > 0 {
 		g.s.callers.answered()

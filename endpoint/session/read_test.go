@@ -1,6 +1,7 @@
 package session
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"testing"
@@ -8,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/rma"
+	"railyard/wire"
 )
 
 // A read that was in progress when the session closed may still bring frames. They could never be acknowledged, so they must not be
@@ -138,5 +140,24 @@ func TestReaderWritesOnlySmallOperationsInline(t *testing.T) {
 			}
 		}
 		require.Equal(t, 1, wakes)
+	}
+}
+
+func TestReadersErrorStaysTheCauseWhateverFencesTheGeneration(t *testing.T) {
+	for name, fence := range map[string]func(*Generation){
+		"the peer retires it": func(g *Generation) {
+			require.NoError(t, g.s.lanes.handleRetired(nil, &wire.Retired{Rail: g.lane.ID, Generation: g.ID}))
+		},
+		"the peer dials again": func(g *Generation) { g.lane.FenceOlder(g.s.now, g.ID+1, ErrReplaced) },
+		"a write fails":        func(g *Generation) { g.s.Lost(g.s.now, g, errors.New("broken pipe")) },
+	} {
+		h := newRig(t, 0, 2)
+		g := h.gens[0][1]
+		var sc rma.Scatter
+		require.NoError(t, g.Want(h.now, &sc))
+		_, err := g.Got(h.now, &sc, sc.Spread(bytes.Repeat([]byte{0xff}, 64)))
+		require.Error(t, err)
+		fence(g)
+		require.ErrorIs(t, g.life.cause, err, name)
 	}
 }

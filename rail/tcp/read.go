@@ -60,8 +60,8 @@ func (c *Conn) readLoop() {
 	if err == nil {
 		return
 	}
+	c.lost(err) // first, so that the peer's reaction to the reset cannot be taken for the cause
 	c.abort()
-	c.lost(err)
 }
 
 // pumpReads reads until the stream ends and gives the reason.

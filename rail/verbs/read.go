@@ -50,8 +50,8 @@ func (c *Conn) run() {
 	if err == nil {
 		return
 	}
+	c.lost(err) // first, so that the peer's reaction to the cut cannot be taken for the cause
 	c.cut()
-	c.lost(err)
 }
 
 // carry connects the queue pair, and processes completions until the connection ends. It returns nil if another goroutine has ended it.
