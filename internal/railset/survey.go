@@ -57,9 +57,11 @@ func (s *Set) SurveyNeeded() uint64 { return s.surveys.needed }
 // SurveyDone reports whether the survey with that number is in force, or will never run because the endpoint is closing.
 func (s *Set) SurveyDone(number uint64) bool { return s.surveys.done >= number || !s.surveys.running }
 
-// resurvey has the topology updated. The rails follow when the result arrives.
+// resurvey has the topology updated. The rails follow when the result arrives. A closing endpoint still runs its first survey:
+// it completes the handshake in order to say goodbye, and the peer must know its roles before it sends.
 func (s *Set) resurvey() {
-	if !s.live() {
+	first := s.opening.agreed && s.reports.ours == nil
+	if !s.live() && !first {
 		return
 	}
 	advertised, serial := s.inventory.peerHost(), uint64(0)

@@ -37,6 +37,25 @@ func TestClosingEndpointLeavesNoHandshakeWaiting(t *testing.T) {
 	require.True(t, e.set.SurveyDone(needed))
 }
 
+func TestClosingEndpointTellsItsRolesInTheFirstHandshake(t *testing.T) {
+	for _, opener := range []bool{false, true} {
+		local := nics(1, 2)
+		local[0].Role = paths.Standby
+		e := newEnd(t, opener, feature.All(), local)
+		e.closing = true
+		if opener {
+			e.open(nics(2, 2))
+		} else {
+			e.step(HelloReceived{Hello: &wire.Hello{First: true}})
+		}
+		b, err := e.set.HandshakeReport(!opener)
+		require.NoError(t, err)
+		survey, err := paths.Decode(b)
+		require.NoError(t, err)
+		require.Equal(t, paths.Standby, survey.Addresses[0].Role)
+	}
+}
+
 func TestOvertakenAndMalformedReportsAreIgnored(t *testing.T) {
 	e := newAcceptor(t, 2)
 	e.receive(&wire.Devices{Paths: report(t, 3, Drains{"eth1": false}.Mark(nics(2, 2)))})

@@ -306,6 +306,9 @@ func (in *incoming) acceptHello(e Endpoint) error {
 		return err
 	}
 	a.Fenced, a.Paths = wire.FencedOf(fenced), e.HelloReceived(h, in.conn.RemoteAddr(), a.Serial)
+	if endedWith(e) != nil {
+		return in.refuse(wire.RefusalCode_BUSY, "the session has ended during this handshake")
+	}
 	a.Clock = int64(peerclock.Now())
 	return in.sendAnswer(a)
 }

@@ -258,6 +258,9 @@ func (o *outgoing) handleAnswer(a *wire.Answer) (*wire.Confirm, error) {
 		o.e.Notify(Event{Kind: PeerDraining})
 	}
 	confirm := &wire.Confirm{Fenced: wire.FencedOf(fenced), Paths: o.e.AnswerReceived(h, a)}
+	if err := endedWith(o.e); err != nil {
+		return nil, errs.Join(rail.ErrSuperseded, err)
+	}
 	confirm.Mac = session.ConfirmProof(key, c, h, confirm)
 	return confirm, nil
 }

@@ -46,6 +46,20 @@ func TestFirstHandshakeGivesBothEndsTheSameSession(t *testing.T) {
 	}
 }
 
+func TestEndpointThatEndsBeforeItsReportCompletesNoHandshake(t *testing.T) {
+	for side := range 2 {
+		onNetwork(t, func(t *testing.T, start starter) {
+			a, b := start("a:1", ""), start("b:1", "")
+			ab := a.open(b)
+			require.NoError(t, a.dial(ab, 1))
+			ba := b.endpoint(a.Address)
+			[]*fakeEndpoint{ab, ba}[side].endsInSurvey = rma.ErrShutdown
+			require.Error(t, a.dial(ab, 2))
+			require.Equal(t, 1, ba.accepted)
+		})
+	}
+}
+
 func TestMismatchedSecretsGetNoAnswerAndCreateNoEndpoint(t *testing.T) {
 	for _, secrets := range [][2]string{{"one", "other"}, {"one", ""}, {"", "other"}} {
 		onNetwork(t, func(t *testing.T, start starter) {

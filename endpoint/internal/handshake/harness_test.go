@@ -46,6 +46,8 @@ type fakeEndpoint struct {
 	events   []EventKind
 	reports  []string // the path reports that it has received
 	accepted int
+	// endsInSurvey is the cause with which it ends when it is asked for a path report, if any.
+	endsInSurvey, ended error
 }
 
 func (e *fakeEndpoint) Address() string { return e.address }
@@ -53,7 +55,7 @@ func (e *fakeEndpoint) Address() string { return e.address }
 func (e *fakeEndpoint) Locked(f func(View) error) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return f(View{State: &e.state, Session: e.core})
+	return f(View{State: &e.state, Session: e.core, Err: e.ended, Ended: e.ended != nil})
 }
 
 func (e *fakeEndpoint) ReportSocket(*session.Generation) {}
@@ -75,7 +77,6 @@ func (e *fakeEndpoint) record(report []byte) {
 
 func (*fakeEndpoint) RailEnds(wire.RailID) (local, remote string, pinned bool) { return "", "", false }
 func (*fakeEndpoint) AdmitRail(rail.Conn, *wire.Hello) (uint64, error)         { return 0, nil }
-func (*fakeEndpoint) HelloReceived(*wire.Hello, string, uint64) []byte         { return []byte("in answer") }
 func (e *fakeEndpoint) ConfirmReceived(report []byte)                          { e.record(report) }
 func (e *fakeEndpoint) ProbeReceived(report []byte)                            { e.record(report) }
 func (*fakeEndpoint) AddLink(wire.RailID, wire.Generation, bool) rail.Link     { return nil }
@@ -83,7 +84,18 @@ func (*fakeEndpoint) DropLink(wire.RailID, wire.Generation)                    {
 
 func (e *fakeEndpoint) AnswerReceived(_ *wire.Hello, a *wire.Answer) []byte {
 	e.record(a.GetPaths())
-	return []byte("in confirm")
+	return e.survey("in confirm")
+}
+
+func (e *fakeEndpoint) HelloReceived(*wire.Hello, string, uint64) []byte {
+	return e.survey("in answer")
+}
+
+func (e *fakeEndpoint) survey(report string) []byte {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.ended = e.endsInSurvey
+	return []byte(report)
 }
 
 func (e *fakeEndpoint) AcceptRail(conn rail.Conn, _ *wire.Hello, _ rail.Link, _ uint64) error {

@@ -190,3 +190,14 @@ func linger(conn rail.Conn) {
 	var b [1]byte
 	_, _ = conn.Read(b[:]) // any result ends the wait
 }
+
+// endedWith returns why an endpoint has ended, or nil. Its path report may then be missing, so the handshake must not go on: the peer would
+// send without knowing this node's roles.
+func endedWith(e Endpoint) error {
+	return e.Locked(func(v View) error {
+		if v.Ended {
+			return v.Err
+		}
+		return nil
+	})
+}
