@@ -146,11 +146,12 @@ func (s *state) drainProgress(matches, unavailable func(paths.Address) bool, str
 	if t == nil {
 		return true, false
 	}
-	connected, vacant, heard, elsewhere, proven := false, true, false, false, false
+	connected, vacant, elsewhere, proven := false, true, false, false
+	heard := s.opening.pending() // its handshakes may have carried a report from before the drain
 	for _, r := range s.rails.list {
 		switch lane, path := s.view.lane(r.ID), s.advertisedPath(r.Path); {
 		case !t.DependsOn(path, matches):
-			heard = heard || lane.up && lane.carries
+			heard = heard || lane.up && (lane.carries || r.MayCarry())
 			if lane.up && !lane.probation && useOf(r.policy) < session.Draining && !t.DependsOn(path, unavailable) &&
 				(!strict || !lane.degraded) {
 				elsewhere, proven = true, proven || !strict || !lane.proving

@@ -103,6 +103,23 @@ func TestDrainOfAnUnconnectedNICWaitsUntilThePeerKnows(t *testing.T) {
 	requireDone(t, true, e, d)
 }
 
+func TestDrainWaitsForAPeerThatIsJustConnecting(t *testing.T) {
+	for _, connects := range []bool{true, false} {
+		e := newEnd(t, false, feature.All(), nics(1, 2))
+		e.step(HelloReceived{Hello: &wire.Hello{First: true}})
+		d := e.drain("eth1", false)
+		requireDone(t, false, e, d)
+		if connects {
+			e.step(Accepted{Path: pathOf(0), Message: &rail.Accepted{}})
+			e.connect(0)
+		}
+		e.pass(openingGrace)
+		requireDone(t, !connects, e, d)
+		e.receive(&wire.Devices{Vacated: 2})
+		requireDone(t, true, e, d)
+	}
+}
+
 func TestLastPathIsDrainedOnlyByForce(t *testing.T) {
 	e := newOpener(t, feature.All(), nics(1, 2), nics(2, 2))
 	eth0 := NewDrain([]string{"eth0"}, false)

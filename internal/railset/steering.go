@@ -84,7 +84,7 @@ const openingGrace = time.Second
 type opening struct {
 	// agreed is set by the first handshake, at which the grace period starts.
 	agreed bool
-	// until is the end of the grace period, or 0 once an active rail has been up.
+	// until is the end of the grace period, or 0 once that has passed or an active rail has been up.
 	until time.Duration
 }
 
@@ -95,6 +95,9 @@ func (o *opening) agree(now time.Duration) {
 }
 
 func (o *opening) end() { o.until = 0 }
+
+// pending reports whether the grace period lasted at the latest step.
+func (o *opening) pending() bool { return o.until != 0 }
 
 func (o *opening) lasts(now time.Duration) bool { return now < o.until }
 
@@ -129,8 +132,12 @@ func (s *Set) steer() {
 	if !s.live() {
 		return
 	}
-	if slices.ContainsFunc(s.rails.list, func(r *Rail) bool { return s.isUp(r) && s.wantedUse(r) == session.Active }) {
+	active := func(r *Rail) bool { return s.isUp(r) && s.wantedUse(r) == session.Active }
+	if !s.opening.lasts(s.now) || slices.ContainsFunc(s.rails.list, active) {
 		s.opening.end()
+	}
+	if s.opening.pending() && s.draining() { // the drain waits for the end of the grace period
+		s.steerAt.advance(s.opening.until)
 	}
 	s.endCutOff()
 	for _, r := range s.rails.list {
