@@ -8,19 +8,23 @@ const (
 	maxFreeStashes  = 64
 	maxFreeBundles  = 64
 	maxFreeReplies  = 256
-	maxSpareBytes   = 16 << 20
+	// maxSpareBytes bounds the buffers of large messages, and maxPoolBytes those and the segments together. A segment grows with its last
+	// message, so their number alone would allow twice as much.
+	maxSpareBytes = 16 << 20
+	maxPoolBytes  = 20 << 20
 )
 
 // pools keeps memory for reuse, so that a busy session does not allocate. An idle session releases it.
 //
-// Invariant: nothing else refers to what is in here. bufferBytes is the capacity of buffers.
+// Invariant: nothing else refers to what is in here. bufferBytes is the capacity of buffers, and segmentBytes that of segments.
 type pools struct {
-	segments    []*segment
-	stashes     []*stash
-	bundles     []*bundle
-	replies     []*Op
-	buffers     [][]byte
-	bufferBytes int
+	segments []*segment
+	stashes  []*stash
+	bundles  []*bundle
+	replies  []*Op
+	buffers  [][]byte
+
+	bufferBytes, segmentBytes int
 }
 
 func (p *pools) release() { *p = pools{} }
@@ -40,7 +44,7 @@ func takeLast[T any](free *[]*T) *T {
 // getSegment returns an empty segment. If its channel has a backlog, it is likely to fill up, so a new one gets the memory for its limit
 // at once, and for a last message that exceeds that.
 func (p *pools) getSegment(limit int, backlog bool) *segment {
-	if seg := takeLast(&p.segments); seg != nil {
+	if seg := p.takeSegment(); seg != nil {
 		return seg
 	}
 	if backlog {
@@ -49,11 +53,23 @@ func (p *pools) getSegment(limit int, backlog bool) *segment {
 	return &segment{buf: make([]byte, 0, 4<<10)}
 }
 
+// takeSegment removes and returns a free segment, or nil.
+func (p *pools) takeSegment() *segment {
+	seg := takeLast(&p.segments)
+	if seg != nil {
+		p.segmentBytes -= cap(seg.buf)
+	}
+	return seg
+}
+
+func (p *pools) bytes() int { return p.bufferBytes + p.segmentBytes }
+
 func (p *pools) putSegment(seg *segment) {
-	if !seg.aliased && len(p.segments) < maxFreeSegments {
+	if !seg.aliased && len(p.segments) < maxFreeSegments && p.bytes()+cap(seg.buf) <= maxPoolBytes {
 		clear(seg.series)
 		*seg = segment{buf: seg.buf, series: seg.series[:0]}
 		p.segments = append(p.segments, seg)
+		p.segmentBytes += cap(seg.buf)
 	}
 }
 
@@ -124,6 +140,9 @@ func (p *pools) putBuffer(b []byte) {
 	if c := cap(b); c > wire.MaxInline && p.bufferBytes+c <= maxSpareBytes {
 		p.buffers = append(p.buffers, b)
 		p.bufferBytes += c
+	}
+	for p.bytes() > maxPoolBytes {
+		p.takeSegment()
 	}
 }
 

@@ -31,3 +31,19 @@ func TestSpareSegmentsAreFreedWhenThePeersWindowShrinks(t *testing.T) {
 	s.SetPeerWindowSize(1 << 20)
 	assert.Empty(t, s.pool.segments)
 }
+
+func TestSpareSegmentsAndBuffersShareALimitInBytes(t *testing.T) {
+	const grown = 72 << 10 // by two messages of 30 KiB
+	var p pools
+	for range maxFreeSegments {
+		p.putSegment(&segment{buf: make([]byte, 0, grown)})
+	}
+	assert.Len(t, p.segments, maxPoolBytes/grown)
+	p.putBuffer(make([]byte, maxSpareBytes))
+	assert.Len(t, p.buffers, 1)
+	assert.Len(t, p.segments, (maxPoolBytes-maxSpareBytes)/grown)
+	for range len(p.segments) {
+		p.getSegment(segmentSize, false)
+	}
+	assert.Equal(t, maxSpareBytes, p.bytes())
+}
