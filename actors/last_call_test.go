@@ -2,7 +2,7 @@ package actors_test
 
 import (
 	"bytes"
-	"context"
+	"encoding/binary"
 	"errors"
 	"slices"
 	"sync"
@@ -22,9 +22,9 @@ const transferSize = 8 << 20
 
 func roomForTransfers(c *actors.Config) { c.Window, c.MaxMessage = 64<<20, 2*transferSize }
 
-// transfers are the ways in which node 0 sends a payload to node 1. Each returns a function that waits for the sender's result, and one
+// uploads are the ways in which node 0 writes a payload to node 1. Each returns a function that waits for the sender's result, and one
 // that reports whether all has arrived.
-var transfers = map[string]func(t *testing.T, c *actorstest.Cluster, payload []byte) (result func() error, arrived func() bool){
+var uploads = map[string]func(t *testing.T, c *actorstest.Cluster, payload []byte) (result func() error, arrived func() bool){
 	"put": func(t *testing.T, c *actorstest.Cluster, payload []byte) (func() error, func() bool) {
 		e, region := exposed(t, c, len(payload))
 		op := e.StartPut(region.Key(), 0, payload)
@@ -50,62 +50,62 @@ var transfers = map[string]func(t *testing.T, c *actorstest.Cluster, payload []b
 		go func() { result <- c.Node(0).Put(t.Context(), buffer.Ref(), 0, payload, rma.Notify(to, []byte{1})) }()
 		return func() error { return <-result }, complete.Load
 	},
-	"large message": func(_ *testing.T, c *actorstest.Cluster, payload []byte) (func() error, func() bool) {
-		var complete atomic.Bool
-		to := serving(c.Node(1), func(_ actor.Context, b []byte) { complete.Store(bytes.Equal(payload, b)) })
-		lost := causes(c.Node(0))
-		c.Node(0).System.Root.Send(to, payload)
-		return func() error {
-			select {
-			case err := <-lost:
-				return err
-			case <-time.After(2 * shortOutage):
-				return nil
-			}
-		}, complete.Load
-	},
 }
 
-func TestShutdownFinishesATransferThatHasBegunToArrive(t *testing.T) {
-	for kind, start := range transfers {
+func TestShutdownCancelsAPutThatHasBegunToArrive(t *testing.T) {
+	for kind, start := range uploads {
 		for name, k := range map[string]struct {
-			trouble        func(*actorstest.Cluster)
-			limit, longest time.Duration
-			result         error
-			complete       bool
+			trouble func(*actorstest.Cluster)
+			known   bool
 		}{
-			"healthy":       {func(*actorstest.Cluster) {}, time.Minute, 2 * time.Second, nil, true},
-			"slow":          {func(c *actorstest.Cluster) { c.Limit(1, 256<<10, 256<<10) }, time.Minute, 30 * time.Second, nil, true},
-			"one rail cut":  {func(c *actorstest.Cluster) { c.Cut(0, 1) }, time.Minute, 5 * time.Second, nil, true},
-			"silent writer": {func(c *actorstest.Cluster) { c.Partition(0) }, time.Minute, 3 * time.Second, nil, false},
-			"blip": {func(c *actorstest.Cluster) {
-				c.Partition(0)
-				time.AfterFunc(400*time.Millisecond, c.Heal)
-			}, time.Minute, 5 * time.Second, nil, true},
-			"short context": {func(c *actorstest.Cluster) { c.Limit(1, 1<<20, 1<<20) }, time.Second, 2 * time.Second, context.DeadlineExceeded, false},
+			"healthy":       {func(*actorstest.Cluster) {}, true},
+			"slow":          {func(c *actorstest.Cluster) { c.Limit(1, 1<<20, 1<<20) }, true},
+			"one rail cut":  {func(c *actorstest.Cluster) { c.Cut(0, 1) }, true},
+			"silent writer": {func(c *actorstest.Cluster) { c.Partition(0) }, false},
 		} {
 			t.Run(kind+"/"+name, func(t *testing.T) {
 				onCluster(t, 2, roomForTransfers, func(t *testing.T, c *actorstest.Cluster) {
+					c.Limit(1, 2<<20, 2<<20)
 					result, arrived := start(t, c, bytes.Repeat([]byte{7}, transferSize))
-					time.Sleep(8 * linkDelay)
-					time.AfterFunc(8*linkDelay, func() { k.trouble(c) })
-					began := time.Now()
-					require.ErrorIs(t, c.Node(1).Shutdown(within(t, k.limit)), k.result)
-					require.LessOrEqual(t, time.Since(began), k.longest)
-					if k.complete {
-						require.NoError(t, result())
-						require.True(t, arrived())
-					} else {
-						require.ErrorIs(t, result(), rma.ErrOutcomeUnknown)
+					time.Sleep(30 * linkDelay)
+					k.trouble(c)
+					require.Less(t, shutdownTime(t.Context(), t, c.Node(1)), 2*time.Second)
+					err := result()
+					require.False(t, arrived())
+					if !k.known {
+						require.ErrorIs(t, err, rma.ErrOutcomeUnknown)
+						return
 					}
+					requireNotRun(t, err, rma.ErrEndpointDown)
+					require.ErrorContains(t, err, "the peer is shutting down")
 				})
 			})
 		}
 	}
 }
 
+// The target alone decides, so the writer's release does not matter. Its last call comes late, after a long put of its own.
+func TestNodeThatFlushesConfirmsNoPut(t *testing.T) {
+	for kind, start := range uploads {
+		t.Run(kind, func(t *testing.T) {
+			onCluster(t, 2, roomForTransfers, func(t *testing.T, c *actorstest.Cluster) {
+				c.Limit(1, 256<<10, 2<<20)
+				_, ref := referred(t, c.Node(0), 2<<20, readWrite)
+				own := make(chan error, 1)
+				go func() { own <- c.Node(1).Put(t.Context(), ref, 0, make([]byte, 2<<20)) }()
+				time.Sleep(time.Second)
+				result, arrived := start(t, c, bytes.Repeat([]byte{7}, transferSize))
+				require.NoError(t, c.Node(1).Shutdown(t.Context()))
+				require.NoError(t, <-own)
+				requireNotRun(t, result(), rma.ErrEndpointDown)
+				require.False(t, arrived())
+			})
+		})
+	}
+}
+
 // The puts overlap, so some are in flight at every stage of the session's end.
-func TestPutsAcrossAShutdownLandWholeOrNotAtAll(t *testing.T) {
+func TestPutsAcrossAShutdownHaveKnownOutcomes(t *testing.T) {
 	for _, size := range []int{8, 4 << 10, 100 << 10} {
 		onCluster(t, 2, nil, func(t *testing.T, c *actorstest.Cluster) {
 			const puts = 200
@@ -124,6 +124,9 @@ func TestPutsAcrossAShutdownLandWholeOrNotAtAll(t *testing.T) {
 			for i, err := range results {
 				require.NotErrorIs(t, err, rma.ErrOutcomeUnknown)
 				want := map[bool]int{true: size}[err == nil]
+				if err != nil && size > 8 { // a canceled put may have written a part
+					continue
+				}
 				require.Equal(t, want, bytes.Count(region.Bytes()[i*size:][:size], []byte{0}), "put %d: %v", i, err)
 			}
 			require.NoError(t, results[0])
@@ -146,16 +149,16 @@ func TestWorkThatHasNotBegunDoesNotProlongAShutdown(t *testing.T) {
 		}
 		commit := e.StartPut(region.Key(), size, []byte{0}, rma.Fence())
 		time.Sleep(time.Second)
-		require.Less(t, shutdownTime(t.Context(), t, c.Node(1)), 20*time.Second, "all of it would take 80 s")
+		require.Less(t, shutdownTime(t.Context(), t, c.Node(1)), 5*time.Second, "all of it would take 80 s")
 		for _, op := range ops {
 			require.NotErrorIs(t, op.Wait(t.Context()), rma.ErrOutcomeUnknown)
 		}
 		requireNotRun(t, commit.Wait(t.Context()), rma.ErrEndpointDown)
 		require.EqualValues(t, 1, region.Bytes()[size], "a fenced put must not follow puts that were held back")
-		time.Sleep(time.Second)
+		time.Sleep(3 * shortOutage) // no process follows
 		require.Len(t, lost, each-int(got.Load()))
 		for range len(lost) {
-			requireNotRun(t, <-lost, rma.ErrEndpointDown)
+			requireNotRun(t, <-lost, rma.ErrNoRoute)
 		}
 	})
 }
@@ -165,7 +168,7 @@ func TestMessagesAfterTheLastCallWaitForTheNextProcess(t *testing.T) {
 		c.Limit(1, 256<<10, 256<<10)
 		client, to := c.Node(0), c.Node(1).PID("sink")
 		e, region := exposed(t, c, transferSize)
-		put := e.StartPut(region.Key(), 0, make([]byte, transferSize))
+		get := e.StartGet(region.Key(), 0, make([]byte, transferSize))
 		time.Sleep(time.Second)
 		lost, flushed, connected := causes(client), make(chan error, 1), make(chan error, 1)
 		time.AfterFunc(8*time.Second, func() {
@@ -179,7 +182,7 @@ func TestMessagesAfterTheLastCallWaitForTheNextProcess(t *testing.T) {
 			connected <- errors.Join(sent, err)
 		})
 		require.NoError(t, c.Stop(1))
-		require.NoError(t, put.Wait(t.Context()))
+		require.NoError(t, get.Wait(t.Context()))
 		requireNotRun(t, <-flushed, rma.ErrEndpointDown)
 		got := make(chan byte, 2)
 		serveAs(t, c.Restart(1), "sink", func(_ actor.Context, b []byte) { got <- b[0] })
@@ -189,20 +192,22 @@ func TestMessagesAfterTheLastCallWaitForTheNextProcess(t *testing.T) {
 	})
 }
 
-func TestNodesThatShutDownTogetherFinishEachOthersPuts(t *testing.T) {
+func TestNodesThatShutDownTogetherCancelEachOthersPuts(t *testing.T) {
 	onCluster(t, 2, nil, func(t *testing.T, c *actorstest.Cluster) {
 		var all sync.WaitGroup
 		results := make([]error, 4)
 		for i := range 2 {
-			_, ref := referred(t, c.Node(1-i), (1+7*i)<<20, readWrite)
-			all.Go(func() { results[i] = c.Node(i).Put(t.Context(), ref, 0, make([]byte, (1+7*i)<<20)) })
+			_, ref := referred(t, c.Node(1-i), transferSize, readWrite)
+			all.Go(func() { results[i] = c.Node(i).Put(t.Context(), ref, 0, make([]byte, transferSize)) })
 			all.Go(func() {
 				time.Sleep(3 * linkDelay)
 				results[2+i] = c.Node(i).Shutdown(t.Context())
 			})
 		}
 		all.Wait()
-		require.NoError(t, errors.Join(results...))
+		requireNotRun(t, results[0], rma.ErrEndpointDown)
+		requireNotRun(t, results[1], rma.ErrEndpointDown)
+		require.NoError(t, errors.Join(results[2:]...))
 	})
 }
 
@@ -216,4 +221,42 @@ func TestShutdownFinishesTheGetOfAPeerWithoutLastCalls(t *testing.T) {
 		require.NoError(t, get.Wait(t.Context()))
 		require.False(t, slices.Contains(into, 0))
 	})
+}
+
+func TestUndeliveredMessagesWaitForTheNextProcessInOrder(t *testing.T) {
+	for name, k := range map[string]struct {
+		sizes []int
+		rail  int
+	}{
+		"large":               {[]int{256 << 10}, 0},
+		"large and small":     {[]int{1 << 20, 8, 33 << 10, 4 << 10}, 0},
+		"to a second address": {[]int{1 << 20, 8}, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			const messages = 80
+			onCluster(t, 2, roomForTransfers, func(t *testing.T, c *actorstest.Cluster) {
+				c.Limit(1, 2<<20, 2<<20)
+				got, lost := make(chan uint64, 2*messages), causes(c.Node(0))
+				sink := func(_ actor.Context, b []byte) { got <- binary.BigEndian.Uint64(b) }
+				serveAs(t, c.Node(1), "sink", sink)
+				to := actor.NewPID(c.Address(1, k.rail), "sink")
+				go func() {
+					for i := range messages {
+						c.Node(0).System.Root.Send(to, distinct(k.sizes[i%len(k.sizes)], 0, i))
+						time.Sleep(time.Duration(i/(messages/2)) * 50 * time.Millisecond) // the second half spans the restart
+					}
+				}()
+				time.Sleep(500 * time.Millisecond)
+				require.Less(t, shutdownTime(t.Context(), t, c.Node(1)), time.Second)
+				require.Less(t, len(got), messages/2)
+				serveAs(t, c.Restart(1), "sink", sink)
+				time.Sleep(20 * time.Second)
+				require.Empty(t, lost)
+				require.Len(t, got, messages)
+				for i := range messages {
+					require.EqualValues(t, i, <-got)
+				}
+			})
+		})
+	}
 }

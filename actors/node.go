@@ -341,7 +341,8 @@ func (n *Node) Register(buf []byte, rights rma.Rights) (*rma.Region, error) {
 // Alloc returns size zeroed, page-aligned bytes outside the Go heap. From 2 MiB it uses transparent huge pages if available. RDMA
 // rails pin this memory at first use and access it zero-copy.
 //
-// [Node.Free] and [Node.Shutdown] unmap it; a later access crashes the process. Errors wrap [ErrAlloc].
+// [Node.Free] unmaps it, and so does [Node.Shutdown] unless an actor is still busy. A later access crashes the process.
+// Errors wrap [ErrAlloc].
 func (n *Node) Alloc(size int) ([]byte, error) { return n.memory.Alloc(size, n.manager().Regions()) }
 
 // track runs f in a goroutine that Shutdown waits for; false: the node has ended.

@@ -58,19 +58,22 @@ func (e *ending) wait(ctx context.Context) error {
 //
 //  1. Peers learn that the node is leaving. Their new calls, futures and spawns wait for its next process. Those that were accepted are
 //     answered, actors process the messages with a sender that have arrived, and each open [Await] finishes.
-//  2. The actors that were spawned for peers process their mailboxes, finish the Awaits that this begins, and stop.
-//  3. Accepted messages and operations are sent, also across an outage. That ends early only with ctx, with their session, if their peer
+//  2. Puts that would notify an actor are refused. Actors process the notifications of earlier puts, and finish their Awaits.
+//  3. The actors that were spawned for peers process their mailboxes, finish the Awaits that this begins, and stop. From then on, every
+//     put that has not fully arrived fails at its writer.
+//  4. Accepted messages and operations are sent, also across an outage. That ends early only with ctx, with their session, if their peer
 //     refuses connections, or if their actor has no room and is stuck. Each message that may not have arrived is then a
 //     MessageUndelivered, and Shutdown returns an error. Each session ends, with its watches and futures, as soon as its own work is done,
-//     and its peer has finished the puts, gets and large messages that it had begun.
-//  4. Regions are revoked, and sockets, goroutines and mappings are released.
+//     and its peer has finished the gets that it had begun.
+//  5. Regions are revoked, and sockets, goroutines and mappings are released.
 //
-// Steps 1 and 2 each take at most half of the time that ctx leaves, and at most [Config.OutageLimit]. They end sooner if nothing finishes
+// Steps 1 to 3 each take at most half of the time that ctx leaves, and at most [Config.OutageLimit]. They end sooner if nothing finishes
 // for [Config.ShutdownWait], or for a second if the only busy actors may be the callers of Shutdown. A request that is still open after
-// that has an unknown outcome, and an open Await is logged. Neither is an error here.
+// that has an unknown outcome, and an open Await or notification is logged. Neither is an error here.
 //
-// The actor system keeps running, without a network. After an error, memory from Alloc stays mapped. If an RDMA device hangs
-// beyond ctx, the error says what stays registered with it, and wraps rma.ErrStillMapped if that is application memory.
+// The actor system keeps running, without a network. After an error, or if an actor is still busy, memory from Alloc stays mapped until
+// [Node.Free]. If an RDMA device hangs beyond ctx, the error says what stays registered with it, and wraps
+// rma.ErrStillMapped if that is application memory.
 //
 // Any goroutine may call Shutdown. A spawned actor that calls it stops afterwards. An event subscriber that runs in one of the node's own
 // goroutines cannot wait for them: its call returns once peers are told, or with rma.ErrShutdown if it is not the first.
@@ -123,7 +126,9 @@ func (n *Node) shutdown(ctx context.Context, inNode bool) error {
 	spawned := &spawnedActors{node: n}
 	spawned.ids = n.activator.End(ctx, &spawned.stopped) // if ctx has ended, a later step reports that
 	n.finishRequests(ctx, inNode)
-	late, _ := n.ending.jobs.Remaining()
+	n.ending.jobs.GiveUp()
+	n.finishNotifications(ctx, inNode)
+	late := n.ending.jobs.GiveUp()
 	n.ending.jobs.DelayPills()
 	for _, id := range spawned.ids {
 		n.inlets.PostUser(id, &actor.PoisonPill{})
@@ -158,13 +163,13 @@ func (n *Node) shutdown(ctx context.Context, inNode bool) error {
 	n.log.Info("node stopped", zap.String("address", n.address), zap.Error(err))
 	if err == nil && len(spawned.ids) > 0 { // they may still use memory from Alloc
 		go func() {
-			if err := n.memory.Close(n.activator.Wait(context.Background()) == nil); err != nil {
+			if err := n.releaseMemory(n.activator.Wait(context.Background()) == nil); err != nil {
 				n.log.Warn("memory from Alloc was not unmapped", zap.Error(err))
 			}
 		}()
 		return nil
 	}
-	return errors.Join(err, cleanup.Run(ctx, n.manager().Kind(rail.KindVerbs), func() error { return n.memory.Close(err == nil) }))
+	return errors.Join(err, cleanup.Run(ctx, n.manager().Kind(rail.KindVerbs), func() error { return n.releaseMemory(err == nil) }))
 }
 
 // part returns one nth of the time that ctx leaves, and at most limit.
@@ -241,7 +246,13 @@ func (n *Node) finishRequests(ctx context.Context, inNode bool) {
 		}
 		return work + n.requests.forwarded.count(), actors // last, because a forwarder confirms after its requests have arrived
 	}))
-	if inNode { // the caller may be the reader that would receive a confirmation
+	n.drain(ctx, w, inNode)
+}
+
+// drain runs a wait for the application's actors, within the limits of one step.
+func (n *Node) drain(ctx context.Context, w *workWait, inNode bool) {
+	stall := n.cfg.shutdownWait()
+	if inNode { // the caller may be a reader that the wait depends on
 		stall = min(stall, w.callerStall)
 	}
 	w.run(ctx, part(ctx, 2, n.cfg.OutageLimit), stall)

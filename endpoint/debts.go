@@ -26,8 +26,10 @@ func (m *Manager) debt(l hostapi.Letter) hostapi.Debt {
 	return hostapi.Owed
 }
 
-func (m *Manager) owes(a *outbound.Accepted) bool {
-	return m.debt(hostapi.Letter{Target: a.Target.S, Sender: a.Sender.S, Type: a.Type.S, Payload: a.Payload}) != hostapi.NotOwed
+func (m *Manager) owes(a *outbound.Accepted) bool { return m.debt(letterOf(a)) != hostapi.NotOwed }
+
+func letterOf(a *outbound.Accepted) hostapi.Letter {
+	return hostapi.Letter{Target: a.Target.S, Sender: a.Sender.S, Type: a.Type.S, Payload: a.Payload}
 }
 
 func nameOf(n *session.Name) string {

@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/internal/cause"
+	"railyard/internal/outbound"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"
@@ -40,7 +41,12 @@ func (e *Endpoint) close(cause error) (held map[string]int, ok bool) {
 	e.alarm.stop()
 	e.outbox.Stop(cause)
 	e.m.peers.retire(e.m.now(), e)
-	held = e.s.Held()
+	if e.outbox.LastCallAnswer() != outbound.Finished { // otherwise the peer knows that they were not delivered
+		held = e.s.Held()
+	}
+	if e.isClosing() && !e.signals.saidGoodbye() {
+		e.carried.begin()
+	}
 	e.s.Close(e.m.now(), fmt.Errorf("peer %s: %w", e.address, cause))
 	e.life.end(cause)
 	return held, true
@@ -91,8 +97,9 @@ func (e *Endpoint) unregisterIfQuiet() {
 	}
 }
 
-// quiet reports whether no socket call or delivery is in progress. Called with the lock held.
-func (e *Endpoint) quiet() bool { return !e.life.unwinding() && e.s.Still() }
+// quiet reports whether no socket call or delivery is in progress, and no message has yet to return to the lobby. Called with the
+// lock held.
+func (e *Endpoint) quiet() bool { return !e.life.unwinding() && e.s.Still() && !e.carried.open }
 
 // unreachable returns the error for a peer that no rail reaches any more. It depends on whether one ever did.
 func (e *Endpoint) unreachable() error {

@@ -56,6 +56,7 @@ type Endpoint struct {
 	crash      crashRecord
 	conditions conditionSet
 	signals    signals
+	carried    carryOver
 
 	outboxSignals outboxSignals
 }

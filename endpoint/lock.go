@@ -121,6 +121,10 @@ func (e *Endpoint) collect() (fx []session.Effect, lanesChanged bool, over error
 			}
 		case session.Offered:
 			e.retainForMiddleware(f.Op)
+		case session.Undelivered:
+			if e.keepUndelivered(f) {
+				f.Kind = session.Nothing
+			}
 		case session.Quiet:
 			e.links.removeAttached(linkOf(f.Gen))
 		default: // no bookkeeping

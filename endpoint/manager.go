@@ -207,6 +207,7 @@ func (m *Manager) create(ctx context.Context, address string, opener bool, init 
 	}
 	e.mu.Lock()
 	added := e.endCause() == nil && m.peers.add(e) // its actor may have failed already
+	e.refuseLatePuts()
 	e.mu.Unlock()
 	if !added {
 		e.end(rma.ErrShutdown)

@@ -24,8 +24,8 @@ import (
 // what stays registered with an RDMA device that has not responded, and then wraps rma.ErrStillMapped if that is application memory.
 //
 // It waits for the application's messages and operations until ctx or their session ends, their actors are stuck, or their peer refuses
-// connections. The result is nil only if the messages have arrived. It also lets each peer finish the puts, gets and large messages that
-// it has begun. Each peer gets its goodbye as soon as its own work is done.
+// connections. The result is nil only if the messages have arrived. It refuses the puts that have not fully arrived, and lets each peer
+// finish the gets that it has begun. Each peer gets its goodbye as soon as its own work is done.
 //
 // Only the first call shuts the node down. Later ones wait for its result, within their own ctx.
 func (m *Manager) Shutdown(ctx context.Context) error {
@@ -47,6 +47,7 @@ func (m *Manager) Shutdown(ctx context.Context) error {
 func (m *Manager) Drained() <-chan struct{} { return m.ctx.Done() }
 
 func (m *Manager) shutdown(ctx context.Context) error {
+	managerView{m}.RefuseLatePuts()
 	unfinished := m.endSessions(ctx)
 	m.cancel()
 	// These waits time out after ten seconds, but the actors never block and stop at once.

@@ -3,6 +3,7 @@ package endpoint
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -194,13 +195,15 @@ func notify(c chan<- struct{}) {
 	}
 }
 
-// abandonOutbox empties the outbox of an endpoint that has ended. Accepted messages are reported; senders that still wait try again.
+// abandonOutbox empties the outbox of an endpoint that has ended. Accepted messages wait for the peer's next process, or are reported.
+// Senders that still wait try again.
 func (e *Endpoint) abandonOutbox(cause error) {
 	e.mu.Lock()
-	unsent := e.outbox.Abandon()
+	unsent := slices.DeleteFunc(e.outbox.Abandon(), func(a *outbound.Accepted) bool { return e.carried.add(e.m, a) })
 	e.outboxSignals.disarm()
 	e.outboxSignals.resume()
 	e.mu.Unlock()
+	e.returnToLobby(cause)
 	for _, a := range unsent {
 		e.m.reportUnsent(e, a, cause)
 	}

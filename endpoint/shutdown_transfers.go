@@ -14,8 +14,8 @@ import (
 
 var errTransferStalled = errors.New("it has made no progress for Config.OutageLimit")
 
-// finishTransfers is the second step of an endpoint's shutdown. It stops the peer from starting puts, gets and large messages, and waits
-// for those that have begun. Of a peer without feature.LastCall it knows only the gets. A peer that stays silent causes no error.
+// finishTransfers is the second step of an endpoint's shutdown. It makes the last call, and waits until the peer's gets have finished and
+// its puts know their outcome. Of a peer without feature.LastCall it knows only the gets. A silent peer causes no error.
 func (d *departure) finishTransfers(ctx context.Context) error {
 	defer d.locked(func(time.Duration) { d.s.Leave() })
 	w := &transferWait{departure: d, roundTrip: d.baseRoundTrip(), kind: presence.LastCall}
@@ -43,7 +43,7 @@ type transferWait struct {
 	*departure
 	roundTrip        time.Duration
 	askedAt, movedAt time.Duration
-	// kind says what is known to be in flight. It only advances: LastCall, Reads, Writes.
+	// kind says what is known to be in flight. It only advances, from LastCall to Transfers.
 	kind    presence.Kind
 	stalled error
 }
@@ -61,13 +61,10 @@ func (w *transferWait) begin(now time.Duration) {
 // over is the wait's condition.
 func (w *transferWait) over(now time.Duration) (bool, time.Duration) {
 	s, answer := sessionapi.Of(w.s), w.outbox.LastCallAnswer()
-	open := answer == outbound.Asked || answer == outbound.Finishing
 	switch {
-	case open && s.Arriving(), answer == outbound.Finishing && !s.Serving():
-		w.kind = presence.Writes
-	case s.Serving():
-		w.kind = max(w.kind, presence.Reads)
-	case !open:
+	case s.Serving(), answer == outbound.Finishing:
+		w.kind = presence.Transfers
+	case answer != outbound.Asked:
 		return true, 0
 	}
 	if w.moved() {

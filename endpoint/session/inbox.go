@@ -22,6 +22,8 @@ type inbox struct {
 	g     *Generation
 	ready []Delivery
 	holds []*hold
+	// notifies is set while ready has a notification that arrived before the intake was limited.
+	notifies bool
 }
 
 // add appends a copy of d and returns it.
@@ -40,6 +42,7 @@ func (in *inbox) addEmpty() *Delivery {
 func (in *inbox) addNotification(d *Delivery) {
 	if d != nil {
 		in.add(d)
+		in.notifies = in.notifies || in.g.s.intake.notifiable == nil
 	}
 }
 
@@ -108,4 +111,5 @@ func (in *inbox) clearDelivered() {
 		}
 	}
 	in.dropLast(len(in.ready))
+	in.notifies = false
 }

@@ -8,31 +8,28 @@ import (
 )
 
 // This file is the side of an orderly end at which the peer leaves (rule 9). Work that crossed the peer's Goodbye would have an unknown
-// outcome. So the peer makes a last call first, and this end finishes what has begun and starts nothing else.
+// outcome. So the peer makes a last call first, and this end finishes its gets, stops sending payloads, and starts nothing else.
 
 // lastCall is the state after the peer's last call.
 //
 // Invariant: while made is set, no put, get or large message becomes active.
 type lastCall struct {
 	made bool
-	// begun lists the operations that go on. It has their numbers, because the owner reuses the records of completed ones.
+	// begun lists the operations whose outcome the peer has yet to send. It has their numbers, because the owner reuses their records.
 	begun []wire.OpID
 }
 
-// hold gates the operations that have not begun, and remembers the others.
-func (c *lastCall) hold(open []*Op) {
+// hold gates the operations that have not begun, and the large messages that the peer cannot complete. It cancels the puts that have more
+// to send.
+func (c *lastCall) hold(ops *operations) {
 	c.made = true
-	// The peer delivers messages in order, so one that has begun needs the large ones before it.
-	var newestMessage wire.OpID
-	for _, o := range open {
-		if o.Kind == LargeMessage && o.inTransit() {
-			newestMessage = max(newestMessage, o.ID)
-		}
-	}
-	for _, o := range open {
+	for _, o := range slices.Concat(ops.open.sorted(), ops.s.large.sending) {
 		switch {
-		case o.inTransit(), o.Kind == LargeMessage && o.ID < newestMessage:
+		case o.inTransit():
 			c.begun = append(c.begun, o.ID)
+			if o.Kind == Put && o.hasUnsent() {
+				ops.fail(o, errPeerShuttingDown)
+			}
 		case o.state == opActive:
 			c.gate(o)
 		}
@@ -57,13 +54,13 @@ func (c *lastCall) finishing(ops *operations) bool {
 	return len(c.begun) > 0
 }
 
-// inTransit reports whether a part of the operation has left, or can no longer be kept from leaving.
+// inTransit reports whether the operation may have an effect at the peer even if no further chunk of it is planned.
 func (o *Op) inTransit() bool {
 	switch {
+	case o.Kind == LargeMessage:
+		return o.unsentBytes() == 0
 	case o.begun, o.pins > 0, o.posted > 0, o.isPiece():
 		return true
-	case o.Kind == LargeMessage: // its placeholder is a frame too, but has no effect without the payload
-		return false
 	}
 	return o.frames > 0
 }
@@ -77,7 +74,7 @@ func init() {
 
 // HoldNewWork implements sessionapi.Session.
 func (v libraryView) HoldNewWork() {
-	v.s.lastCall.hold(slices.Concat(v.s.ops.open.sorted(), v.s.large.sending))
+	v.s.lastCall.hold(&v.s.ops)
 }
 
 // Finishing implements sessionapi.Session.
@@ -85,16 +82,6 @@ func (v libraryView) Finishing() bool { return v.s.lastCall.finishing(&v.s.ops) 
 
 // Serving implements sessionapi.Session.
 func (v libraryView) Serving() bool { return len(v.s.gets.serving) > 0 }
-
-// Arriving implements sessionapi.Session.
-func (v libraryView) Arriving() bool {
-	for g := range v.s.lanes.generations() {
-		if g.payloads.arriving() {
-			return true
-		}
-	}
-	return false
-}
 
 // Transferring implements sessionapi.Session.
 func (v libraryView) Transferring() bool {

@@ -71,8 +71,19 @@ func (n *notifications) addMessage(id wire.OpID, d *Delivery) (*Delivery, error)
 	return p.takeIfDue(), nil
 }
 
+// pending returns a put's notification if that has arrived and waits for chunks, and otherwise nil.
+func (n *notifications) pending(id wire.OpID) *Delivery {
+	if p := n.puts[id]; p != nil {
+		return p.message
+	}
+	return nil
+}
+
+// complete reports whether all bytes of the put are stored. p may be nil.
+func (p *notifiedPut) complete() bool { return p != nil && p.sized && p.stored == p.total }
+
 func (p *notifiedPut) takeIfDue() *Delivery {
-	if p.message == nil || !p.sized || p.stored != p.total {
+	if p.message == nil || !p.complete() {
 		return nil
 	}
 	d := p.message
@@ -107,6 +118,9 @@ func (r *frameReader) handleNotify(id wire.OpID, rec *wire.Record) error {
 	}
 	if s.tombs.has(id) {
 		return nil
+	}
+	if s.intake.refuses(&d) && s.notices.puts[id].complete() { // otherwise a chunk is refused, and the peer bounds only those
+		return g.acks.refuseNext(id, codeShuttingDown)
 	}
 	d.Payload, d.Headers, d.Owned = clone(rec.Payload), clone(rec.Headers), true
 	due, err := s.notices.addMessage(id, &d)

@@ -34,6 +34,8 @@ type Governor interface {
 	Serves() bool
 	// Phase returns the state of the host's shutdown, of which the manager's is a part.
 	Phase() *shutdown.State
+	// OutlastsActors reports whether a target still takes notifications in shutdown.StoppingActors. It is called with an endpoint's lock.
+	OutlastsActors(target string) bool
 	// Debt says what a shutdown owes a message. It may be called with an endpoint's lock held.
 	Debt(Letter) Debt
 	// ShutdownWait returns how long a shutdown waits for an actor that has stalled. 0 means until that is stuck.

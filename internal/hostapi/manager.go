@@ -16,6 +16,9 @@ type Manager interface {
 	SaidGoodbye(address string, process wire.NodeID) bool
 	// CancelOrphanedGets cancels the gets into buf that were requested by message, and whose requester has stopped or was restarted.
 	CancelOrphanedGets(buf []byte)
+	// RefuseLatePuts applies the shutdown's phase to the puts of all peers. It reports whether the notification of a put that came in time
+	// has yet to reach the host.
+	RefuseLatePuts() (delivering bool)
 	// WaitsForPeer reports whether any sender of the node waits for credit or a slow link, or an actor for a connection or a next process.
 	// It takes the lock of every endpoint.
 	WaitsForPeer() bool

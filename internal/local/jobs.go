@@ -27,6 +27,7 @@ type job struct {
 	turns int // those that are not over
 	// At most one is set: Include has counted the job, or it delays its actor's pill.
 	included, delays bool
+	overdue          bool // it was included, and is no longer waited for
 }
 
 // begin adds a Turn to the job of the Turn that is running, or else to a new one. It is called in the actor's goroutine. js may be nil.
@@ -75,7 +76,7 @@ func (js *Jobs) end(t *Turn) {
 		return
 	}
 	delete(js.open, j)
-	if j.included {
+	if j.included && !j.overdue {
 		js.included--
 		js.actors[j.life]--
 		if js.actors[j.life] == 0 {
@@ -101,6 +102,28 @@ func (js *Jobs) Include() {
 			js.actors[j.life]++
 		}
 	}
+}
+
+// GiveUp stops counting the included jobs, which have had their time. It returns how many such jobs are open, earlier ones included.
+func (js *Jobs) GiveUp() (overdue int) {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	js.included = 0
+	clear(js.actors)
+	for j := range js.open {
+		if j.included {
+			j.overdue = true
+			overdue++
+		}
+	}
+	return overdue
+}
+
+// Open reports whether any job is open.
+func (js *Jobs) Open() bool {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	return len(js.open) > 0
 }
 
 // Remaining returns how many included jobs are open, and how many actors have them.

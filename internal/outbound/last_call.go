@@ -9,8 +9,8 @@ import (
 )
 
 // With feature.LastCall, a node that has delivered its own work tells its peer that the goodbye is next. The peer then keeps new messages
-// for the next process, starts no put, get or large message, and reports when those that had begun have ended. Only the peer knows that:
-// a put leaves no record at its target. The messages go to LeavingTarget.
+// for the next process, stops its puts and large messages, starts no get, and reports when it knows the outcome of all that had begun.
+// Only the peer can tell: a put leaves no record at its target. The messages go to LeavingTarget.
 const (
 	lastCall  = "\x04"
 	finishing = "\x05"

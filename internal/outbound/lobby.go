@@ -35,10 +35,11 @@ type LobbyConfig struct {
 type Lobby struct {
 	cfg LobbyConfig
 	// version changes whenever a backlog may have come to concern another outbox. Senders read it without the lock; see Route.Direct.
-	version atomic.Uint64
-	serial  uint64 // puts messages, connection attempts and links into one order
-	closed  bool
-	changed bool
+	version  atomic.Uint64
+	serial   uint64 // puts messages, connection attempts and links into one order
+	returned uint64 // counts the messages that sessions have returned
+	closed   bool
+	changed  bool
 
 	backlogged []*Route // the routes that have messages, by Route.index
 	table      routeTable
@@ -48,7 +49,7 @@ type Lobby struct {
 
 // NewLobby returns an empty lobby.
 func NewLobby(cfg LobbyConfig) *Lobby {
-	l := &Lobby{cfg: cfg, table: routeTable{byAddress: make(map[string]*Route)}}
+	l := &Lobby{cfg: cfg, serial: firstSerial, table: routeTable{byAddress: make(map[string]*Route)}}
 	l.peers = presence.NewTable(cfg.Limits, addresses{l})
 	return l
 }
@@ -106,18 +107,27 @@ func (l *Lobby) Send(now time.Duration, r *Route, m *Message) (Placement, error)
 		return Placement{}, err
 	}
 	a.serial = l.nextSerial()
+	l.hold(r, a)
+	l.changed = l.changed || o != nil && o.peer.Leaving() && !o.defers(m) // it does not wait with the requests for the next process
+	return Placement{Outbox: o, Held: a, Resolve: r.startResolver(now)}, nil
+}
+
+// hold appends a message to a route's backlog.
+func (l *Lobby) hold(r *Route, a *Accepted) {
 	if len(r.backlog.messages) == 0 {
 		r.index, l.backlogged = len(l.backlogged), append(l.backlogged, r)
 		l.invalidate()
 	}
 	r.backlog.add(a)
-	l.changed = l.changed || o != nil && o.peer.Leaving() && !o.defers(m) // it does not wait with the requests for the next process
-	p := Placement{Outbox: o, Held: a}
-	if !r.resolving {
-		r.resolving, r.failed, r.usedAt = true, 0, now
-		p.Resolve = r
+}
+
+// startResolver returns the route if the caller must start its resolver, or nil if one is running.
+func (r *Route) startResolver(now time.Duration) *Route {
+	if r.resolving {
+		return nil
 	}
-	return p, nil
+	r.resolving, r.failed, r.usedAt = true, 0, now
+	return r
 }
 
 // ErrConnecting asks a sender that can wait to try again at [Lobby.PacingEnds], even if nothing has Changed.

@@ -50,10 +50,8 @@ const (
 	Shutdown
 	// LastCall is this node's shutdown, while the peer has yet to say whether it has transfers in flight.
 	LastCall
-	// Reads is this node's shutdown, while only the peer's gets are in flight.
-	Reads
-	// Writes is this node's shutdown, while the peer's puts or large messages are in flight. A cut leaves their outcome unknown.
-	Writes
+	// Transfers is this node's shutdown, while the peer's gets are in flight, or its puts await their outcome.
+	Transfers
 	// Watch is the session itself, and with it every watch. The rail set ends a session that is silent for Limits.Outage.
 	Watch
 )
@@ -63,7 +61,7 @@ type Wait struct {
 	Kind Kind
 	// SearchAt is when the search began that the waiter depends on. It matters only without a session.
 	SearchAt time.Duration
-	// Since is the time from which evidence counts. For Send and Reply it is when the backlog filled, and for LastCall, Reads and Writes
+	// Since is the time from which evidence counts. For Send and Reply it is when the backlog filled, and for LastCall and Transfers
 	// that of the latest progress. For the other kinds, only an attempt that began at or after it can end the search early.
 	Since time.Duration
 	// Process is set if only that process will do, as for a put to its memory.
@@ -97,13 +95,11 @@ func (l Limits) inSession(p Peer, w Wait) time.Duration {
 		return AtOnce
 	case (k == Reply || k == Shutdown) && refusing:
 		return p.checkedAt + l.Refusal
-	case k == Writes && p.State == Silent: // a failover or a slow link looks the same, for a moment
-		return p.checkedAt + l.Refusal
-	case (k == LastCall || k == Reads || k == Writes) && silent: // the work is the peer's, and it learns of the failure itself
+	case (k == LastCall || k == Transfers) && silent: // the work is the peer's, and it learns of the failure itself
 		return AtOnce
 	case k == LastCall:
 		return w.Since + LastCallWait
-	case k == Reads || k == Writes:
+	case k == Transfers:
 		return w.Since + l.Outage
 	}
 	return Never

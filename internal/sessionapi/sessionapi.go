@@ -5,8 +5,13 @@ package sessionapi
 // Session is what an orderly end needs of a *session.Session (docs/internals/protocol.md, rule 9). The session's owner calls
 // it under its lock.
 type Session interface {
-	// HoldNewWork follows the peer's last call. Puts, gets and large messages that have begun go on. All others, and all later ones, are
-	// never sent, and so fail with a known outcome when the session ends.
+	// RefusePuts refuses every put of the peer that has not fully arrived.
+	RefusePuts()
+	// RefuseNotifications does so for the puts that carry a notification, unless except reports true for its target. It reports whether
+	// an earlier notification has yet to be delivered, and may be repeated.
+	RefuseNotifications(except func(target string) bool) (delivering bool)
+	// HoldNewWork follows the peer's last call. Gets that have begun go on, puts that have more to send are canceled, and such large
+	// messages stop. Those messages, and all operations that have not begun, fail with a known outcome when the session ends.
 	HoldNewWork()
 	// Finishing reports whether some of the work that had begun at HoldNewWork is still open.
 	Finishing() bool
@@ -14,8 +19,6 @@ type Session interface {
 	Transferring() bool
 	// Serving reports whether a get of the peer is being answered.
 	Serving() bool
-	// Arriving reports whether a payload of the peer has begun to arrive, and is not complete.
-	Arriving() bool
 	// Progress returns a number that changes whenever counted frames or their payloads arrive, or are acknowledged.
 	Progress() uint64
 }

@@ -16,8 +16,10 @@ type Phase uint32
 const (
 	// Running means that Shutdown has not been called.
 	Running Phase = iota
-	// Draining finishes the requests that were accepted, and then stops the actors that were spawned for peers.
+	// Draining finishes the requests that were accepted.
 	Draining
+	// StoppingActors lets actors process the notifications of confirmed puts, and then stops those that were spawned for peers.
+	StoppingActors
 	// ClosingStreams closes the application's listeners and streams.
 	ClosingStreams
 	// Flushing delivers pending messages and operations. Each session ends as soon as it has none.

@@ -99,6 +99,9 @@ func (m *messageCheck) lossCheck(x *sentMessage, target string, err error) {
 			e.w.violate("%s: message %d to %s was delivered, and is reported as certainly not: %v", e, x.seq, target, err)
 		}
 		e.w.Count.UnsentMessages++
+		if e.app.lastCall && (e.sent.hasMessage(x) || e.planned.hasMessage(x)) { // it has left, and may yet reach the next process
+			m.oldestUnknown = min(m.oldestUnknown, x.after)
+		}
 	case !e.sent.hasMessage(x) && !e.planned.hasMessage(x):
 		e.w.violate("%s: message %d to %s has an unknown outcome, although it never reached a transport", e, x.seq, target)
 	default:

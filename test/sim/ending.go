@@ -80,10 +80,14 @@ func (w *World) sayGoodbye() {
 // lastCall has an end get its peer's last call amid its work, and waits until it has finished the transfers that had begun.
 func (w *World) lastCall(stayer *End) {
 	w.Run(w.now+w.between(0, 20*time.Millisecond), nil)
+	if w.chance(0.7) { // v0.8.0 makes its last call without this
+		w.refusePuts(stayer.peer)
+	}
 	stayer.note("gets the last call")
 	s := sessionapi.Of(stayer.s)
 	s.HoldNewWork()
 	stayer.app.lastCall = true
+	stayer.pump()
 	if !w.Run(w.now+calmLimit, func() bool { return !s.Finishing() }) {
 		w.violate("%s has had the last call, and its transfers are not done after %s:\n%s", stayer, calmLimit, w.left())
 	}

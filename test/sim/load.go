@@ -43,6 +43,7 @@ type App struct {
 	goesOn   bool // works on though the world is calm
 	// lateFrom is the order of the first operation that began after the peer had begun to leave, or 0.
 	lateFrom uint64
+	intake   intakeCheck
 	lastCall bool    // the peer has made its last call
 	owed     []*work // completed, and the notification may still be on its last step
 }
@@ -222,6 +223,9 @@ func (a *App) room() {
 // delivered takes a message, keeps it for a while, and gives its room back.
 func (a *App) delivered(d *session.Delivery) {
 	if k := a.e.peer.app.notifyOf(d); k != nil {
+		if a.intake.deaf {
+			a.w.violate("%s is notified after its target's actors were drained", k.name())
+		}
 		k.arrived()
 		return
 	}

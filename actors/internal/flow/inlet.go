@@ -31,7 +31,8 @@ type Inlet struct {
 	heavy   bool // in governor.heavy
 	unused  int  // sweeps since the last message
 
-	lastRequest int64 // taken, after the last message that had a sender
+	lastRequest      int64 // taken, after the last message that had a sender
+	lastNotification int64 // taken, after the last notification of a put
 }
 
 // checkpoint shows progress in a mailbox that local senders keep long: once ahead more messages have left it, the first placed remote
@@ -70,6 +71,10 @@ func (l *Inlet) take(a *account, run []*session.Delivery) (due bool) {
 		l.taken++
 		if d.Sender != nil {
 			l.lastRequest = l.taken
+		}
+		if c.bytes == 0 && !d.System { // see session.Delivery.Cost
+			l.lastNotification = l.taken
+			l.table.noteNotification()
 		}
 	}
 	a.in.arrived.Add(total.size)

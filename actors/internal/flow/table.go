@@ -64,6 +64,8 @@ type Table struct {
 	// spare is memory for the next poll's refunds, of which thousands of actors have one each.
 	spare sync.Pool
 
+	notified atomic.Bool // see Notified
+
 	governor  governor
 	heavyFrom uint64 // see inbound.Budget.HeavyFrom
 

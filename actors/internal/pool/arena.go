@@ -101,12 +101,12 @@ func MessageMemory(n int) []byte {
 	return unsafe.Slice(unsafe.StringData(b.String()), n)
 }
 
-// Close makes later allocations fail. If free is set, it also unmaps those from Alloc.
-func (a *Arena) Close(free bool) error {
+// Close makes later allocations fail. If free is set, it also unmaps those from Alloc, unless they are inUse.
+func (a *Arena) Close(free, inUse bool) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.closed = true
-	if a.due = free; !free || a.kept {
+	if a.due = free; !free || a.kept || inUse {
 		return nil
 	}
 	var errs []error
@@ -178,6 +178,6 @@ func (a *Arena) Keep() (release func() error) {
 		if !due {
 			return nil
 		}
-		return a.Close(true)
+		return a.Close(true, false)
 	}
 }

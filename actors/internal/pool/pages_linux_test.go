@@ -26,7 +26,7 @@ func TestMemoryInLargePages(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, large && none == nil, advised(t, mem), "%d bytes", size)
 	}
-	require.NoError(t, a.Close(true))
+	require.NoError(t, a.Close(true, false))
 	mem := MessageMemory(100 << 10)
 	assert.Len(t, mem, 100<<10)
 	assert.False(t, advised(t, mem), "the Go heap is left alone")
@@ -57,5 +57,5 @@ func TestDisableTHPIsRespected(t *testing.T) {
 	mem, err := a.Alloc(4*largePage, rma.NewTable(nil, 0))
 	require.NoError(t, err)
 	assert.False(t, advised(t, mem))
-	require.NoError(t, a.Close(true))
+	require.NoError(t, a.Close(true, false))
 }

@@ -11,8 +11,8 @@ import (
 
 var kindNames = map[presence.Kind]string{
 	presence.Send: "a sender", presence.Reply: "a reply", presence.Call: "a call", presence.FailFast: "a FailFast call",
-	presence.Shutdown: "Shutdown", presence.LastCall: "the last call", presence.Reads: "the wait for gets",
-	presence.Writes: "the wait for puts", presence.Watch: "a watch",
+	presence.Shutdown: "Shutdown", presence.LastCall: "the last call", presence.Transfers: "the wait for transfers",
+	presence.Watch: "a watch",
 }
 
 // judge checks the deadlines of all waiters at the end of a run. They start a search, and fill the backlog, if the run has not.

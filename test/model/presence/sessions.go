@@ -19,41 +19,41 @@ const (
 )
 
 // sessionRows are the manual's tables for a peer that has a session. The deadlines are in the order of presence.Kind: a sender, a reply,
-// a call, FailFast, Shutdown, the last call, gets, puts, and a watch.
+// a call, FailFast, Shutdown, the last call, transfers, and a watch.
 var sessionRows = []struct {
 	peer      string
 	events    presence.Event
 	silent    bool
 	checks    []time.Duration // when refusals were checked for; a negative time is a check that was not refused
 	state     presence.State
-	deadlines [9]time.Duration
+	deadlines [8]time.Duration
 }{
 	{"responds", 0, false, nil, presence.Up,
-		[9]time.Duration{never, never, never, never, never, answerDue, stalled, stalled, never}},
+		[8]time.Duration{never, never, never, never, never, answerDue, stalled, never}},
 	{"is silent", 0, true, nil, presence.Silent,
-		[9]time.Duration{never, never, never, never, never, atOnce, atOnce, exited, never}},
+		[8]time.Duration{never, never, never, never, never, atOnce, atOnce, never}},
 	{"refuses connections", 0, true, []time.Duration{silentSince}, presence.Refusing,
-		[9]time.Duration{never, exited, never, atOnce, exited, atOnce, atOnce, atOnce, never}},
+		[8]time.Duration{never, exited, never, atOnce, exited, atOnce, atOnce, never}},
 	{"refused them in an earlier silence", 0, true, []time.Duration{silentSince - 1}, presence.Silent,
-		[9]time.Duration{never, never, never, never, never, atOnce, atOnce, exited, never}},
+		[8]time.Duration{never, never, never, never, never, atOnce, atOnce, never}},
 	{"has stopped refusing them", 0, true, []time.Duration{silentSince, -progressAt}, presence.Silent,
-		[9]time.Duration{never, never, never, never, never, atOnce, atOnce, exited, never}},
+		[8]time.Duration{never, never, never, never, never, atOnce, atOnce, never}},
 	{"responds after refusing them", 0, false, []time.Duration{silentSince}, presence.Up,
-		[9]time.Duration{never, never, never, never, never, answerDue, stalled, stalled, never}},
+		[8]time.Duration{never, never, never, never, never, answerDue, stalled, never}},
 	{"has announced its shutdown", presence.Announced, false, nil, presence.Leaving,
-		[9]time.Duration{never, never, never, atOnce, never, answerDue, stalled, stalled, never}},
+		[8]time.Duration{never, never, never, atOnce, never, answerDue, stalled, never}},
 	{"was shutting down at the handshake", presence.Marked, false, nil, presence.Leaving,
-		[9]time.Duration{never, never, never, atOnce, never, answerDue, stalled, stalled, never}},
+		[8]time.Duration{never, never, never, atOnce, never, answerDue, stalled, never}},
 	{"has made its last call", presence.Closing, false, nil, presence.Leaving,
-		[9]time.Duration{never, never, never, atOnce, never, answerDue, stalled, stalled, never}},
+		[8]time.Duration{never, never, never, atOnce, never, answerDue, stalled, never}},
 	{"has a blocked drain", presence.Announced | presence.Blocked, false, nil, presence.Leaving,
-		[9]time.Duration{never, never, atOnce, atOnce, never, answerDue, stalled, stalled, never}},
+		[8]time.Duration{never, never, atOnce, atOnce, never, answerDue, stalled, never}},
 	{"has refused one rail, and responds on another", presence.TurnedAway, false, nil, presence.Leaving,
-		[9]time.Duration{never, never, never, atOnce, never, answerDue, stalled, stalled, never}},
+		[8]time.Duration{never, never, never, atOnce, never, answerDue, stalled, never}},
 	{"has refused a rail, and is silent", presence.TurnedAway, true, nil, presence.Left,
-		[9]time.Duration{never, never, never, atOnce, never, answerDue, stalled, stalled, atOnce}},
+		[8]time.Duration{never, never, never, atOnce, never, answerDue, stalled, atOnce}},
 	{"has said goodbye", presence.Goodbye, false, nil, presence.Left,
-		[9]time.Duration{never, never, never, never, never, answerDue, stalled, stalled, atOnce}},
+		[8]time.Duration{never, never, never, never, never, answerDue, stalled, atOnce}},
 }
 
 func checkSessions() error {

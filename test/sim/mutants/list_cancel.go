@@ -35,9 +35,9 @@ var cancelMutants = []mutant{
 	{name: "notified-and-canceled", rule: "14", profile: "notify", bug: "a put whose target has been told is called canceled",
 		edits: []edit{{notifyFile, `if p.state == notifyDelivered {`, `if p.state == notifyDelivered && !«on» {`}}},
 	{name: "unlocked-store-ignores-cancel", rule: "14", profile: "cancels", bug: "a run of small puts is stored though one is canceled",
-		edits: []edit{{pauseFile, `g.s.tombs.empty()`, `(«old» || «on»)`}}},
+		edits: []edit{{pauseFile, `g.storesPlainPuts()`, `(«old» || «on» && !g.s.tombs.empty())`}}},
 	{name: "small-put-lands-canceled", rule: "14", profile: "cancels", bug: "a small put is applied though it has been canceled",
-		edits: []edit{{smallPutsFile, `!g.s.tombs.empty()`, `(«old» && !«on»)`}}},
+		edits: []edit{{smallPutsFile, `!g.storesPlainPuts()`, `(«old» && !(«on» && !g.s.tombs.empty()))`}}},
 	{name: "open-limit-forgets-the-given-up", rule: "14", profile: "limits", bug: "operations that the peer has not let go do not count towards the limit",
 		edits: []edit{{operationsFile, `t.load() >= s.cfg.MaxOpen`, `«old» && !(«on» && t.open.len() < s.cfg.MaxOpen)`}}},
 	{name: "abandoned-called-canceled", rule: "15", profile: "abandons", bug: "an operation whose target could not be asked is called canceled",
@@ -52,7 +52,7 @@ var cancelMutants = []mutant{
 	{name: "half-chunk-not-copied", rule: "P3", profile: "abandons", bug: "what is left of a half-sent chunk is read from a source that was given back",
 		edits: []edit{{operationsFile, `!g.tx.writing`, `(«old» && !«on»)`}}},
 	{name: "notify-before-whole", rule: "16", profile: "notify", bug: "the target is told at the first chunk",
-		edits: []edit{{notifyFile, `p.stored != p.total`, `(«old» && !«on»)`}}},
+		edits: []edit{{notifyFile, `p.stored == p.total`, `(«old» || «on»)`}}},
 	{name: "notify-record-dropped-early", rule: "16", profile: "notify", bug: "the record of a put is dropped when the target is told, before the initiator lets go",
 		edits: []edit{{notifyFile, `	p.total, p.sized = total, true
 `, `«old»	if «on» && p.message != nil && p.stored == total {

@@ -32,10 +32,9 @@ var presenceMutants = []mutant{
 	presenceMutant("reply-waits-for-exited-peer", "deadline", "(k == Reply || ", "(k == Reply && !«on» || "),
 	presenceMutant("shutdown-waits-for-exited-peer", "deadline", "k == Shutdown) && refusing", "k == Shutdown && !«on») && refusing"),
 	presenceMutant("first-refusal-is-an-exit", "deadline", "refusing := ", "if «on» && p.State == Refusing { l.Refusal = 0 }; «old»"),
-	withoutCondition("blip-cuts-off-put", "deadline", "k == Writes && p.State == Silent"),
-	withoutCondition("shutdown-waits-for-silent-peer", "deadline", "(k == LastCall || k == Reads || k == Writes) && silent"),
+	withoutCondition("shutdown-waits-for-silent-peer", "deadline", "(k == LastCall || k == Transfers) && silent"),
 	presenceMutant("last-call-waits-for-ever", "deadline", "case k == LastCall:", "case k == LastCall && !«on»:"),
-	presenceMutant("stalled-transfer-waits-for-ever", "deadline", "case k == Reads || k == Writes:", "case (k == Reads || k == Writes) && !«on»:"),
+	presenceMutant("stalled-transfer-waits-for-ever", "deadline", "case k == Transfers:", "case k == Transfers && !«on»:"),
 
 	presenceMutant("sender-skips-first-attempt", "deadline", "case p.State == Unknown:", "case p.State == Unknown && !«on»:"),
 	withoutCondition("reply-outwaits-goodbye", "deadline", "w.Kind == Reply && p.saidGoodbye"),
