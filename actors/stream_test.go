@@ -243,7 +243,7 @@ func testListenAndDialErrors(t *testing.T) {
 	_, err = l.Accept()
 	require.ErrorIs(t, err, net.ErrClosed)
 	_, err = c.Read(make([]byte, 1))
-	require.ErrorIs(t, err, io.EOF, "the listener has closed what nobody accepted")
+	require.ErrorIs(t, err, ErrStreamReset, "the listener has reset what nobody accepted")
 	require.NoError(t, c.Close())
 	require.ErrorIs(t, c.Close(), net.ErrClosed)
 	l, err = b.Listen("s")

@@ -14,11 +14,17 @@ import (
 	"railyard/rail"
 )
 
-// Errors of an open stream. When its session ends, it fails with rma.ErrEndpointDown, rma.ErrPeerRestarted or rma.ErrShutdown.
+// Errors of an open stream. When its session ends, it fails with rma.ErrEndpointDown, rma.ErrPeerRestarted or rma.ErrShutdown, and
+// never with an error that matches io.EOF.
+//
+// The exception is the writer's [Node.Shutdown]. Like the exit of a process in TCP, it ends each open stream with io.EOF, even in the
+// middle of a file. Send the length first if the reader must tell. Close only queues the data and its end: they are delivered if Shutdown
+// follows before the process exits.
 var (
 	// ErrStreamClosed means that the other end has closed the stream.
 	ErrStreamClosed = stream.ErrStreamClosed
-	// ErrStreamReset means that the other end aborted the stream. Data in flight is lost.
+	// ErrStreamReset means that the other end aborted the stream, never accepted it, or closed it with input unread and nothing
+	// written. Data in flight is lost.
 	ErrStreamReset = stream.ErrStreamReset
 	// ErrStreamBroken means that bytes which Write had accepted could not be sent. It wraps the cause.
 	ErrStreamBroken = stream.ErrStreamBroken

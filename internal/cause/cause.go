@@ -1,17 +1,21 @@
-// Package cause makes errors state their true cause. Above all, it keeps the library's own contexts out of those that callers see.
+// Package cause makes errors state their true cause. Above all, it keeps the library's own contexts and sockets out of those that callers see.
 //
 // The library uses contexts for its own time limits and cancellations, such as that of a dial. A caller would take their errors for the
-// end of its own context, and a retry loop would stop.
+// end of its own context, and a retry loop would stop. Likewise, it would take the io.EOF of a rail's socket for the end of its stream.
 package cause
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
+	"os"
+	"slices"
 )
 
 // Of returns err with its true cause, which may be nil. The result matches all that the two do, except that it matches
-// context.DeadlineExceeded and context.Canceled only if cause does. It is nil if err is.
+// one of the ambiguous errors only if cause does. It is nil if err is.
 func Of(err, cause error) error {
 	if err == nil {
 		return nil
@@ -19,7 +23,7 @@ func Of(err, cause error) error {
 	if cause != nil && !errors.Is(err, cause) {
 		err = fmt.Errorf("%w; %w", err, cause)
 	}
-	if !fromContext(err) {
+	if !isAmbiguous(err) {
 		return err
 	}
 	return corrected{err, cause}
@@ -28,8 +32,11 @@ func Of(err, cause error) error {
 // Hide is Of for an error that no context of a caller has caused.
 func Hide(err error) error { return Of(err, nil) }
 
-func fromContext(err error) bool {
-	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+// ambiguous lists the errors that a caller takes as news of its own context, deadline or stream.
+var ambiguous = []error{context.DeadlineExceeded, context.Canceled, os.ErrDeadlineExceeded, net.ErrClosed, io.EOF, io.ErrUnexpectedEOF}
+
+func isAmbiguous(err error) bool {
+	return slices.ContainsFunc(ambiguous, func(target error) bool { return errors.Is(err, target) })
 }
 
 // corrected has no Unwrap, through which errors.Is would find what it hides.
@@ -39,7 +46,7 @@ func (c corrected) Error() string { return c.err.Error() }
 
 // Is serves errors.Is.
 func (c corrected) Is(target error) bool {
-	if fromContext(target) {
+	if slices.Contains(ambiguous, target) {
 		return errors.Is(c.cause, target)
 	}
 	return errors.Is(c.err, target)

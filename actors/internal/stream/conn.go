@@ -113,7 +113,7 @@ func (s *stream) CloseWrite() error {
 	if s.closed {
 		err = net.ErrClosed
 	}
-	first, fin := !s.out.fin, s.finFrame(true)
+	first, fin := !s.out.fin, s.finFrame(byApplication)
 	s.out.fin = true
 	s.wake()
 	s.mu.Unlock()
@@ -128,38 +128,54 @@ func (s *stream) CloseWrite() error {
 }
 
 // Close implements net.Conn. What was written before still arrives. A blocked Read or Write returns net.ErrClosed.
-func (s *stream) Close() error { return s.close(true) }
+func (s *stream) Close() error { return s.close(byApplication) }
+
+// closer says who closes a stream.
+type closer uint8
+
+const (
+	byApplication closer = iota
+	byShutdown
+	byListener // before Accept has returned the stream
+)
 
 // finFrame returns the frame that ends the write side. Called with mu held.
-func (s *stream) finFrame(byApplication bool) *frame {
+func (s *stream) finFrame(by closer) *frame {
 	f := &frame{kind: frameFin, pos: s.out.pos}
-	if byApplication && s.out.pos > 0 && s.out.over == nil {
+	if by == byApplication && s.out.pos > 0 && s.out.over == nil {
 		f.n = finPending
 	}
 	return f
 }
 
-func (s *stream) close(byApplication bool) error {
+// close ends the stream. If the application has not served it, the other end gets a reset, as in TCP: it would take a clean end for an
+// empty answer. Unlike in TCP, unread input does not cause a reset once something has been written, so that all of that arrives.
+func (s *stream) close(by closer) error {
 	s.mu.Lock()
 	if s.closed {
 		s.mu.Unlock()
 		return s.opError("close", net.ErrClosed)
 	}
 	s.closed = true
+	unserved := by == byListener || s.in.unread() > 0 && s.out.pos == 0 && !s.out.fin
 	s.settle()
 	s.wake()
-	region, live, finSent, fin := s.in.region, s.opened && s.failed == nil, s.out.fin, s.finFrame(byApplication)
+	region, live, finSent, fin := s.in.region, s.opened && s.failed == nil, s.out.fin, s.finFrame(by)
 	s.mu.Unlock()
 	if region != nil {
 		_ = region.Revoke() // no put lands afterwards, whatever it returns
 	}
 	s.flush()
 	s.table.remove(s)
-	if live && !finSent {
+	if !live {
+		return nil
+	}
+	if !finSent && !unserved {
 		s.tell(fin)
 	}
-	if live {
-		s.tell(&frame{kind: frameClosed})
+	s.tell(&frame{kind: frameClosed})
+	if unserved {
+		s.tell(&frame{kind: frameReset})
 	}
 	return nil
 }
@@ -319,7 +335,7 @@ func (s *stream) apply(f *frame) error {
 		s.out.over = ErrStreamClosed
 	case frameReset:
 		if s.failed == nil {
-			s.failed = ErrStreamReset
+			s.failed = s.out.resetError()
 		}
 	default:
 		return fmt.Errorf("%w: a frame of kind %d", ErrStreamProtocol, f.kind)

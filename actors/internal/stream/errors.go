@@ -2,6 +2,7 @@ package stream
 
 import (
 	"errors"
+	"fmt"
 	"strconv"
 )
 
@@ -16,3 +17,6 @@ var (
 	ErrNoService      = errors.New("actors: peer has no listener for this service")
 	ErrServiceBusy    = errors.New("actors: peer cannot accept more streams")
 )
+
+// errUnserved also matches ErrStreamClosed, without printing it.
+var errUnserved = fmt.Errorf("%w, which has closed it unread%.0w", ErrStreamReset, ErrStreamClosed)

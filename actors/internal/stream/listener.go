@@ -55,7 +55,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	return nil, &net.OpError{Op: "accept", Net: streamNetwork, Addr: l.Addr(), Err: net.ErrClosed}
 }
 
-// Close implements net.Listener. Streams that have not been accepted are closed.
+// Close implements net.Listener. Streams that have not been accepted are reset.
 func (l *listener) Close() error {
 	err := net.ErrClosed
 	l.once.Do(func() {
@@ -95,13 +95,13 @@ func (l *listener) taken() {
 	l.mu.Unlock()
 }
 
-// drain closes the queued streams of a closed listener.
+// drain resets the queued streams of a closed listener.
 func (l *listener) drain() {
 	for {
 		select {
 		case s := <-l.queue:
 			l.taken()
-			_ = s.Close() // cannot fail: no user has had the stream to close it
+			_ = s.close(byListener) // cannot fail: no user has had the stream to close it
 		default:
 			return
 		}

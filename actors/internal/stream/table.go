@@ -243,7 +243,7 @@ func (t *Table) Shutdown() {
 		_ = l.Close() // fails only if its user has closed it meanwhile
 	}
 	for _, s := range t.matching(func(*stream) bool { return true }) {
-		_ = s.close(false) // fails only if its user has closed it meanwhile
+		_ = s.close(byShutdown) // fails only if its user has closed it meanwhile
 	}
 }
 

@@ -27,6 +27,14 @@ type sender struct {
 
 func (o *sender) credit() uint64 { return o.limit - o.sent - o.returned }
 
+// resetError returns the error of a stream that the other end has reset. If that end has closed it, a writer can test for either.
+func (o *sender) resetError() error {
+	if o.over != nil {
+		return errUnserved
+	}
+	return ErrStreamReset
+}
+
 // writeError returns why nothing can be written. Called with mu held.
 func (s *stream) writeError() error {
 	switch {
