@@ -176,6 +176,7 @@ func (r *Route) send(ctx context.Context, m *Outgoing, p cyclePolicy) error {
 			if err = e.awaitCredit(ctx, &msg, p, moved); !mayRepeat(err) {
 				return err
 			}
+			r.noteHeldUp(&msg, p)
 			continue
 		}
 		if err := r.awaitBacklog(ctx, &msg, p, changed, err); err != nil {
@@ -195,8 +196,11 @@ func (r *Route) awaitBacklog(ctx context.Context, m *outbound.Message, p cyclePo
 		askAgain = l.WaitEnds(r.state, m)
 	}
 	r.m.lobby.unlock()
-	if r.m.now() >= askAgain && !errors.Is(refusal, outbound.ErrConnecting) {
-		return fmt.Errorf("%w; the peer has gone: %w", refusal, rma.ErrNoRoute)
+	if !errors.Is(refusal, outbound.ErrConnecting) {
+		r.noteHeldUp(m, p)
+		if r.m.now() >= askAgain {
+			return fmt.Errorf("%w; the peer has gone: %w", refusal, rma.ErrNoRoute)
+		}
 	}
 	again := r.m.at(askAgain)
 	r.m.waiting.Add(1)

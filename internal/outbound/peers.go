@@ -29,6 +29,9 @@ func (l *Lobby) Report() *presence.Table {
 	return l.peers
 }
 
+// Absences returns the table for calls that change no deadline.
+func (l *Lobby) Absences() *presence.Table { return l.peers }
+
 // Aliases returns the other addresses that lead to an outbox's node. It precedes Unlink.
 func (l *Lobby) Aliases(o *Outbox) (list []string) {
 	for _, r := range l.table.all {

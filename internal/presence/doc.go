@@ -12,7 +12,7 @@
 //	   └── from any state without a session, after a pause of more than Limits.Outage
 //
 // A peer is *away* once this node has tried to reach it for Limits.Outage, and failed. That is a deadline and not a state, because the
-// passing of time alone can bring it about.
+// passing of time alone can bring it about. A peer that has held up a sender is *followed*, so that no such pause occurs (follow.go).
 //
 // # Invariants
 //

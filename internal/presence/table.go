@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// MaxRecords bounds the records of addresses that no message waits for. Beyond it, the oldest is dropped.
+// MaxRecords bounds the records of addresses that are not followed, and that no message waits for. Beyond it, the oldest is dropped.
 const MaxRecords = 1024
 
 // Addresses is what a Table needs to know of the node's addresses.
@@ -26,10 +26,12 @@ type Table struct {
 	addresses Addresses
 	byAddress map[string]*record
 	all       []*record // oldest first
+	polled    int       // the records with that flag, which are not evicted
 }
 
 type record struct {
 	Peer
+	following
 	address string
 	node    string // the peer of the address's last session, or ""
 }
@@ -53,7 +55,11 @@ func (t *Table) Len() int { return len(t.all) }
 // Attempted records an attempt at an address. An answer at the first attempt leaves no record.
 func (t *Table) Attempted(now time.Duration, address string, a Attempt) {
 	if a.Outcome != Answered || t.byAddress[address] != nil {
-		t.obtain(address).Attempted(t.limits, now, a)
+		r := t.obtain(address)
+		r.Attempted(t.limits, now, a)
+		if r.followed() {
+			r.wantedAt = max(r.wantedAt, a.SearchAt)
+		}
 	}
 }
 
@@ -74,6 +80,7 @@ func (t *Table) Connected(now time.Duration, node, address string) {
 	for _, r := range t.all {
 		if r.address == address || r.address == node || r.node == node {
 			r.Connected(now)
+			r.wantedAt = 0
 		}
 	}
 }
@@ -83,10 +90,10 @@ func (t *Table) obtain(address string) *record {
 	if r := t.byAddress[address]; r != nil {
 		return r
 	}
-	t.evict(len(t.all) + 1 - MaxRecords - t.addresses.Searches())
+	t.evict(len(t.all) + 1 - MaxRecords - t.addresses.Searches() - t.polled)
 	r := new(record)
 	if known := t.byAddress[t.addresses.NodeAt(address)]; known != nil {
-		*r = *known
+		*r = record{Peer: known.Peer, node: known.node}
 	}
 	r.address = address
 	t.byAddress[address] = r
@@ -100,7 +107,7 @@ func (t *Table) evict(n int) {
 		return
 	}
 	t.all = slices.DeleteFunc(t.all, func(r *record) bool {
-		if n == 0 || t.addresses.Searching(r.address) {
+		if n == 0 || r.polled || t.addresses.Searching(r.address) {
 			return false
 		}
 		n--

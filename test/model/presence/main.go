@@ -25,7 +25,7 @@ func main() {
 
 // check runs the fixed examples, and then every sequence of a length.
 func check(length int) (sequences int, err error) {
-	for _, examples := range []func() error{checkSessions, checkRemovals, checkAddresses, checkEviction} {
+	for _, examples := range []func() error{checkSessions, checkRemovals, checkAddresses, checkEviction, checkFollowing, checkFollowedCrowd} {
 		if err := examples(); err != nil {
 			return 0, err
 		}

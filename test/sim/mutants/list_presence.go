@@ -44,6 +44,14 @@ var presenceMutants = []mutant{
 	withoutStatement("old-silence-drops-message", "deadline", "deadline = max(deadline, w.Since+silentRecheck)"),
 	withoutTerm("sender-cuts-handshake-short", "deadline", "return max(deadline, ", "p.handshakeEnds(l)"),
 
+	withoutStatement("looks-are-no-evidence", "follow", "r.Attempted(t.limits, now, a)"),
+	presenceMutant("follows-for-ever", "follow", "now < r.wantedAt+followFor", "(«old» || «on»)"),
+	withoutCondition("follows-any-number", "follow", "len(followed) >= MaxFollowed"),
+	withoutStatement("answered-look-stays-away", "follow", "r.Peer = Peer{checkedAt: now, process: r.process}"),
+	withoutStatement("send-does-not-prolong-following", "table", "r.wantedAt = max(r.wantedAt, a.SearchAt)"),
+	withoutStatement("follows-connected-peer", "table", "r.wantedAt = 0"),
+	withoutCondition("evicts-followed-peer", "table", "r.polled"),
+
 	withoutCondition("old-attempt-ends-search", "deadline", "p.askedAt < w.Since"),
 	presenceMutant("leaving-is-no-refusal", "deadline", "p.State == Refusing || p.State == Leaving", "p.State == Refusing || p.State == Leaving && !«on»"),
 	presenceMutant("fail-fast-searches-on", "deadline", "refused && (k == FailFast ||", "refused && (k == FailFast && !«on» ||"),
