@@ -153,3 +153,19 @@ func TestConcurrentSearchesStayQuietAcrossARestart(t *testing.T) {
 		require.Empty(t, logs.All())
 	})
 }
+
+func TestPeerThatHasHeldUpASenderIsFollowed(t *testing.T) {
+	for name, depart := range departures {
+		t.Run(name, func(t *testing.T) {
+			onCluster(t, 2, defaultOutage, func(t *testing.T, c *actorstest.Cluster) {
+				sender, to := c.Node(0), c.Node(1).PID("viewer")
+				depart(c)
+				require.InDelta(t, actors.DefaultOutageLimit, sendBlocks(sender, to), float64(3*time.Second))
+				time.Sleep(50 * time.Minute)
+				require.Less(t, sendBlocks(sender, to), 300*time.Millisecond)
+				time.Sleep(65 * time.Minute)
+				require.InDelta(t, actors.DefaultOutageLimit, sendBlocks(sender, to), float64(3*time.Second), "it was forgotten")
+			})
+		})
+	}
+}

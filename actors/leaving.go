@@ -16,8 +16,8 @@ import (
 )
 
 // FailFast returns a context for a caller that has another node to try. Its [Node.Ask], [Node.Send] and spawns do not wait for the next
-// process of a node that is shutting down, but fail at once as not run. Calls and spawns also do if all the node's addresses refuse
-// connections, as they do once its process has exited.
+// process of a node that is shutting down, but fail at once as not run. Calls, spawns, puts, gets and dials also do if all the node's
+// addresses refuse connections, as they do once its process has exited. Calls, spawns and dials do not wait for its [Config.Setup] either.
 func FailFast(ctx context.Context) context.Context {
 	return hostapi.FailFast(ctx)
 }
@@ -27,7 +27,7 @@ func FailFast(ctx context.Context) context.Context {
 func (p *process) sendAcrossRestart(ctx context.Context, o *outgoing) error {
 	kind := hostapi.WaiterOf(ctx)
 	if kind == presence.FailFast {
-		if err := p.peer.checkExit(ctx); err != nil {
+		if err := p.peer.checkAvailable(ctx, o); err != nil {
 			return err
 		}
 	}
@@ -47,12 +47,16 @@ func (p *process) sendAcrossRestart(ctx context.Context, o *outgoing) error {
 	}
 }
 
-// checkExit returns an error if the peer's process has exited without ending its session.
-func (p *peer) checkExit(ctx context.Context) error {
-	if e := p.route.Endpoint(); e != nil && ctx.Err() == nil {
-		return hostapi.Of(e).CheckExit(ctx)
+// checkAvailable returns an error if the peer has a session, but would keep the message's sender waiting.
+func (p *peer) checkAvailable(ctx context.Context, o *outgoing) error {
+	e := p.route.Endpoint()
+	switch {
+	case e == nil:
+		return nil
+	case o.Receipt == nil:
+		return hostapi.Of(e).CheckAvailable(ctx, hostapi.NeedsProcess)
 	}
-	return nil
+	return hostapi.Of(e).CheckAvailable(ctx, hostapi.NeedsApplication)
 }
 
 // blockages notices a drain that waits for one of this node's own requests. That may have led to a call back to this node, through any

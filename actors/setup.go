@@ -15,6 +15,7 @@ import (
 	"railyard/actors/internal/stream"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/hostapi"
 	"railyard/internal/protoactor"
 )
 
@@ -23,11 +24,12 @@ import (
 // errStartFailed is why a node refuses the messages that it has held. The cause of the failure is not for its peers to see.
 var errStartFailed = errors.New("the node has failed to start")
 
-// startGate keeps peers' messages from the application until Config.Setup has returned. The node closes incoming connections meanwhile, so
-// peers try again as they do during a restart. But Setup may itself open a session, and what arrives on that is held here.
+// startGate keeps peers' messages from the application until Config.Setup has returned. Peers stay out meanwhile, and try again as they do
+// during a restart. But Setup may itself open a session, or a peer may in order to answer it. What else arrives on those is held here.
 //
 // Held messages keep their credit, which bounds them.
 type startGate struct {
+	inSetup   atomic.Bool // Setup has been called, so the node is complete
 	ready     atomic.Bool // connections are accepted
 	open      atomic.Bool // messages are delivered
 	discarded atomic.Bool // Start has failed, and the actor system may have another node
@@ -40,6 +42,11 @@ type startGate struct {
 
 // Ready implements hostapi.Starter.
 func (h host) Ready() bool { return h.node.gate.ready.Load() }
+
+// AwaitsReply implements hostapi.Starter.
+func (h host) AwaitsReply() bool {
+	return h.node.gate.inSetup.Load() && len(h.node.requests.table.Remote()) > 0
+}
 
 // pass calls f once Setup has ended, in the order of the calls.
 func (g *startGate) pass(f func(failed bool)) {
@@ -126,6 +133,7 @@ func (n *Node) finishStart(formerAddress string) (err error) {
 	}
 	if n.cfg.Setup != nil {
 		earlier = topActors(n.system)
+		n.gate.inSetup.Store(true)
 		if err := n.cfg.Setup(n); err != nil {
 			return fmt.Errorf("actors: Config.Setup: %w", err)
 		}
@@ -133,6 +141,7 @@ func (n *Node) finishStart(formerAddress string) (err error) {
 	started = true
 	n.gate.release(false)
 	n.gate.ready.Store(true)
+	hostapi.ManagerOf(n.manager()).AnnounceReady()
 	return nil
 }
 

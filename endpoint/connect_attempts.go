@@ -124,7 +124,7 @@ func (c *connector) attemptInTurn(search context.Context, class dialgate.Class) 
 	switch {
 	case m.phase.Reached(shutdown.Closing), inShutdown && (givesUp || !c.resolver || !c.owesBacklog()):
 		return nil, true, connectError(c.address, err, rma.ErrShutdown)
-	case givesUp && m.cfg.EndOnRefusal:
+	case givesUp && m.cfg.EndOnRefusal && outcome != presence.Declined:
 		return nil, true, connectError(c.address+" with Config.EndOnRefusal", err, rma.ErrNoRoute)
 	case givesUp, errors.Is(err, locate.ErrBadAddress):
 		return nil, true, connectError(c.address, err, rma.ErrNoRoute)
@@ -158,6 +158,9 @@ func (c *connector) try(search, attempt context.Context) (*Endpoint, presence.Ou
 	c.seen.contact = found
 	c.endTurn()
 	outcome := c.outcomeOf(found, err)
+	if outcome == presence.Answered && !c.joins(search, found) {
+		outcome, err = presence.Declined, errStarting
+	}
 	if outcome == presence.Answered {
 		e, err := c.accept(search, found)
 		return e, outcome, err
@@ -181,16 +184,27 @@ func (c *connector) try(search, attempt context.Context) (*Endpoint, presence.Ou
 // outcomeOf classifies the result of Manager.identify.
 func (c *connector) outcomeOf(found locate.Contact, err error) presence.Outcome {
 	switch {
-	case errors.Is(err, locate.ErrAllRefused):
-		return presence.Refused
 	case err != nil:
-		return presence.Unanswered
+		return outcomeOfError(err)
 	case !found.Leaving || !c.m.absentPeer(found.Node).SaidGoodbye(found.Incarnation):
 		return presence.Answered
 	case found.Flushing:
 		return presence.StillFlushing
 	}
 	return presence.StillLeaving
+}
+
+// outcomeOfError classifies an attempt by its error alone.
+func outcomeOfError(err error) presence.Outcome {
+	switch {
+	case err == nil:
+		return presence.Answered
+	case errors.Is(err, locate.ErrAllRefused):
+		return presence.Refused
+	case errors.Is(err, locate.ErrDeclined):
+		return presence.Declined
+	}
+	return presence.Unanswered
 }
 
 // accept returns the endpoint to a node that has answered.

@@ -36,8 +36,9 @@ type Endpoint struct {
 	// consumed is the credit that actors have freed. The next holder of the lock passes it to the session.
 	consumed atomic.Uint64
 	// submitted counts the messages with a ticket in the actor's mailbox. The actor stops only when there are none.
-	submitted     atomic.Int64
-	refusalChecks refusalChecks
+	submitted      atomic.Int64
+	refusalChecks  refusalChecks
+	startCheckEnds atomic.Int64 // see checkStart
 
 	mu sync.Mutex
 	// Owner of the rest: mu.

@@ -1,9 +1,6 @@
 package endpoint
 
 import (
-	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -53,7 +50,7 @@ func (e *Endpoint) checkForRefusals() {
 		}
 		for e.silent() {
 			_, err := e.findPeer(e.address)
-			e.inspect(func() { e.outbox.Peer().Checked(e.m.now(), errors.Is(err, locate.ErrAllRefused)) })
+			e.inspect(func() { e.outbox.Peer().Checked(e.m.now(), outcomeOfError(err)) })
 			e.endIfGone(err)
 			if !e.sleepUntil(e.m.now() + exitInterval) {
 				return
@@ -62,25 +59,6 @@ func (e *Endpoint) checkForRefusals() {
 		e.refusalChecks.end()
 		e.checkForRefusals() // it may have fallen silent again while the flag was still set
 	})
-}
-
-// CheckExit implements hostapi.Endpoint.
-func (h hostView) CheckExit(ctx context.Context) error {
-	e := h.e
-	if !e.silent() {
-		return nil
-	}
-	e.wantRefusalChecks()
-	until := e.m.now() + exitInterval
-	var exited error
-	err := e.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) {
-		state := e.peerState().State
-		if state == presence.Refusing && now >= e.deadline(presence.FailFast) {
-			exited = errExited
-		}
-		return state != presence.Silent || now >= until, until
-	})
-	return cmp.Or(err, exited)
 }
 
 // failIfExited ends the wait of a reply whose caller's process is gone.

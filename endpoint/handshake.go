@@ -61,6 +61,7 @@ func (m *Manager) openHandshakes() {
 			return local.Devices, local.Serial
 		},
 		Phase:       m.phase,
+		Starting:    m.starting,
 		RefuseFixed: m.refuseFixed,
 		RefusedError: func(peer string, code wire.RefusalCode, reason string) error {
 			return &RefusedError{Peer: peer, Code: code, Reason: reason}

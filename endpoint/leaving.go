@@ -33,6 +33,7 @@ func (e *Endpoint) giveUpDeferred() {
 func (e *Endpoint) receiveLeaving(payload []byte) {
 	host, announced, finishing := e.m.cfg.governor(), false, false
 	e.withOutbox(func(now time.Duration) {
+		e.outbox.HandleStart(payload)
 		finishing = e.outbox.HandleLastCall(now, payload)
 		announced = e.outbox.HandleLeaving(now, payload, host != nil && host.Serves())
 		if e.outbox.Peer().Has(presence.Blocked) {

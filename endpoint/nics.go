@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"railyard/endpoint/internal/nics"
-	"railyard/internal/hostapi"
 	"railyard/internal/paths"
 	"railyard/rail"
 )
@@ -32,29 +31,7 @@ func (m *Manager) openNICs() (err error) {
 
 // serve accepts a listener's connections.
 func (m *Manager) serve(l rail.Listener, device string) {
-	if host, ok := m.cfg.Host.(hostapi.Starter); ok {
-		l = gatedListener{Listener: l, host: host, track: m.track}
-	}
-	m.server.Serve(m.ctx, l, device)
-}
-
-// gatedListener closes each connection until its host is ready. The dialer then tries again soon, as it does during a restart. A connection
-// that was left waiting would keep the dialer from using a session that this node opens meanwhile.
-type gatedListener struct {
-	rail.Listener
-	host  hostapi.Starter
-	track func(func())
-}
-
-// Accept implements rail.Listener.
-func (l gatedListener) Accept() (rail.Conn, error) {
-	for {
-		conn, err := l.Listener.Accept()
-		if err != nil || l.host.Ready() {
-			return conn, err
-		}
-		l.track(conn.Close)
-	}
+	m.server.Serve(m.ctx, gatedListener{Listener: l, m: m}, device)
 }
 
 // serveNICs starts to accept connections, and subscribes the node actor to the kernel's link notifications.

@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint/session"
+	"railyard/internal/hostapi"
 	"railyard/internal/outbound"
 	"railyard/rma"
 	"railyard/wire"
@@ -232,6 +233,11 @@ func (e *Endpoint) Flush(ctx context.Context) error {
 
 // run starts an operation and waits for it. If ctx ends first, it cancels the operation.
 func (e *Endpoint) run(ctx context.Context, c *rma.OpConfig, opts ...rma.Option) error {
+	if c.Kind != rma.FlushOp {
+		if err := (hostView{e}).CheckAvailable(ctx, hostapi.NeedsMemory); err != nil && ctx.Err() == nil {
+			return &rma.OpError{Op: c.Kind.String(), Err: err}
+		}
+	}
 	if err := ctx.Err(); err != nil { // once sent, it could only be canceled with the peer's help
 		return fmt.Errorf("%w: %w", &rma.OpError{Op: c.Kind.String(), Err: rma.ErrCanceled}, err)
 	}

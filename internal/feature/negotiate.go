@@ -46,6 +46,12 @@ func MarkFlushing(c *wire.Challenge) {
 // IsFlushing reports whether a challenge has that mark.
 func IsFlushing(c *wire.Challenge) bool { return Set(c.GetFeatures()).Has(flushingMark) }
 
+// MarkStarting adds to a challenge that the acceptor's application is not ready.
+func MarkStarting(c *wire.Challenge) { c.Features |= uint64(startingMark) }
+
+// IsStarting reports whether a challenge has that mark.
+func IsStarting(c *wire.Challenge) bool { return Set(c.GetFeatures()).Has(startingMark) }
+
 // Hello writes the dialer's offer into a hello whose nonce has been drawn. It steps down to the acceptor's version. An acceptor that
 // does not negotiate gets the hello of the first release.
 func (p Protocol) Hello(c *wire.Challenge, h *wire.Hello) {

@@ -22,6 +22,18 @@ func WaiterOf(ctx context.Context) presence.Kind {
 	return presence.Call
 }
 
+// Need is what a caller needs of a peer. Each includes those before it.
+type Need uint8
+
+const (
+	// NeedsProcess is met unless the peer has exited.
+	NeedsProcess Need = iota
+	// NeedsMemory is met until the peer's last call.
+	NeedsMemory
+	// NeedsApplication is met once the peer has finished starting.
+	NeedsApplication
+)
+
 type processKey struct{}
 
 // ForProcess returns a context whose connections are meant for one process. Once that has said goodbye, an attempt that fails is the last.

@@ -20,8 +20,8 @@ type Endpoint interface {
 	PeerClock() *peerclock.Offset
 	// Silent reports whether no rail hears the peer.
 	Silent() bool
-	// CheckExit returns an error if the peer is silent and all its addresses refuse connections, or ctx ends during that brief check.
-	CheckExit(ctx context.Context) error
+	// CheckAvailable returns an error if ctx is from FailFast, and the peer cannot meet the need. It may wait briefly.
+	CheckAvailable(ctx context.Context, need Need) error
 	// AnnounceLeaving asks the peer to send no more requests, and reports whether it may still wait for a reply. It may be repeated.
 	AnnounceLeaving() (outstanding bool)
 	// AnnounceBlockage tells the peer that its requests must not wait for this node's next process.

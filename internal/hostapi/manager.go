@@ -16,6 +16,8 @@ type Manager interface {
 	SaidGoodbye(address string, process wire.NodeID) bool
 	// CancelOrphanedGets cancels the gets into buf that were requested by message, and whose requester has stopped or was restarted.
 	CancelOrphanedGets(buf []byte)
+	// AnnounceReady tells the peers that have a session that the [Starter] has become ready.
+	AnnounceReady()
 	// RefuseLatePuts applies the shutdown's phase to the puts of all peers. It reports whether the notification of a put that came in time
 	// has yet to reach the host.
 	RefuseLatePuts() (delivering bool)

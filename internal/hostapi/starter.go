@@ -4,4 +4,6 @@ package hostapi
 type Starter interface {
 	// Ready reports whether peers may connect. It does not block, and once true it stays so.
 	Ready() bool
+	// AwaitsReply reports whether a call or future of the host waits for another node.
+	AwaitsReply() bool
 }

@@ -62,6 +62,7 @@ type backlog struct {
 	bytes    uint64            // their cost
 	parked   uint64            // the sum of Accepted.parked
 	fullAt   time.Duration     // when it filled, or 0 if it has refused no message
+	hasReply bool              // see Lobby.HasReply
 	// recheckedAt is when a new attempt was last asked for, because the backlog was full or about to be.
 	recheckedAt time.Duration
 }
@@ -76,6 +77,7 @@ func (b *backlog) add(a *Accepted) {
 	b.messages = append(b.messages, a)
 	b.bytes += a.Cost()
 	b.parked += a.parked
+	b.hasReply = b.hasReply || a.IsReply()
 }
 
 // Placement says where a message goes, and what the caller has to do for it.
@@ -174,6 +176,7 @@ func (l *Lobby) accept(now time.Duration, r *Route, m *Message) (*Accepted, erro
 		return l.cfg.Budget.overflow(m, r.address)
 	}
 	l.noteFull(now, r, m)
+	r.backlog.hasReply = r.backlog.hasReply || m.IsReply()
 	return nil, fmt.Errorf("%d bytes of messages are already waiting for a connection to %s: %w",
 		r.backlog.bytes, r.address, rma.ErrWindowFull)
 }

@@ -47,6 +47,7 @@ type Outbox struct {
 	control []string
 	link    link // Owner: the lobby's lock
 
+	starting bool // as last announced
 	draining bool
 	closed   bool
 	drainAt  time.Duration

@@ -83,13 +83,13 @@ func (l Limits) Deadline(p Peer, w Wait) time.Duration {
 // inSession is Deadline for a peer that has a session. Every wait ends with that.
 func (l Limits) inSession(p Peer, w Wait) time.Duration {
 	refusing := p.State == Refusing
-	silent := refusing || p.State == Silent
+	silent := refusing || p.State == Silent || p.State == Declining
 	switch k := w.Kind; {
 	case k == Watch && p.State == Left:
 		return AtOnce
 	case k == Watch && refusing && l.EndOnRefusal:
 		return AtOnce
-	case k == FailFast && (refusing || p.leaving):
+	case k == FailFast && (refusing || p.leaving || p.State == Declining):
 		return AtOnce
 	case k == Call && p.blocked: // the peer's drain may be waiting for this call to end
 		return AtOnce
@@ -132,6 +132,8 @@ func (l Limits) forSearch(p Peer, w Wait) time.Duration {
 	switch k := w.Kind; {
 	case p.askedAt < w.Since:
 	case refused && (k == FailFast || k == Shutdown || l.EndOnRefusal):
+		return AtOnce
+	case k == FailFast && p.State == Declining:
 		return AtOnce
 	case p.SaidGoodbye(w.Process):
 		return AtOnce

@@ -22,6 +22,8 @@ const (
 	Left
 	// Refusing means that nothing listens at any of the peer's addresses.
 	Refusing
+	// Declining means that a process listens, but opens no session. It may be starting, or have other TLS settings.
+	Declining
 )
 
 // Peer is what this node knows of a peer. The zero value is one that it has never looked for.
@@ -31,6 +33,7 @@ type Peer struct {
 	State State
 
 	hasSession, leaving, blocked bool // see Session
+	lookedFor                    bool // the node follows it, so its state outlasts a pause between searches
 
 	// failing is for how long this node has looked for the peer since its last sign of life, and stalled since its last progress. Both
 	// count up to checkedAt. In a session, checkedAt is when the silence began.
@@ -57,6 +60,8 @@ const (
 	Unanswered Outcome = iota
 	// Refused means that nothing listens at any of the node's addresses.
 	Refused
+	// Declined means that a connection was accepted, and led to no node that would open a session.
+	Declined
 	// StillLeaving means that the process that has said goodbye has yet to exit.
 	StillLeaving
 	// StillFlushing is StillLeaving from a process whose flush makes progress.
@@ -85,6 +90,8 @@ func (p *Peer) Attempted(l Limits, now time.Duration, a Attempt) {
 		p.failed(Silent, a)
 	case Refused:
 		p.failed(Refusing, a)
+	case Declined:
+		p.failed(Declining, a)
 	case StillFlushing:
 		p.stalled = 0
 		fallthrough
@@ -118,7 +125,9 @@ func (p *Peer) resume(l Limits, searchAt time.Duration) {
 	case pause > l.Outage:
 		*p = Peer{checkedAt: searchAt, removedAt: p.removedAt, process: p.process}
 	case pause > maxGap, pause > 0 && p.State == Unknown:
-		p.State = Unknown
+		if !p.lookedFor {
+			p.State = Unknown
+		}
 		p.checkedAt = searchAt
 	}
 }

@@ -21,6 +21,9 @@ const (
 	TurnedAway
 	// Goodbye means that the peer has ended the session.
 	Goodbye
+	// InSetup means that the peer holds messages back until its application is ready, and SetUp that it has stopped doing so.
+	InSetup
+	SetUp
 
 	leavingEvents = Announced | Marked | Closing | TurnedAway
 )
@@ -30,7 +33,8 @@ const (
 // Owner: the endpoint's lock guards Checked and Peer. The other methods need no lock.
 type Session struct {
 	events    atomic.Uint32
-	refusedAt time.Duration // of the latest check, or 0 if that was not refused
+	checkedAt time.Duration // of the latest check
+	found     Outcome       // by that check
 }
 
 // Note records an event, and reports whether it is new.
@@ -42,12 +46,13 @@ func (s *Session) Has(e Event) bool { return Event(s.events.Load())&e != 0 }
 // Leaving reports whether the peer is shutting down, so that requests belong to its next process.
 func (s *Session) Leaving() bool { return s.Has(leavingEvents) }
 
-// Checked records whether all addresses of a silent peer have just refused a connection.
-func (s *Session) Checked(now time.Duration, refused bool) {
-	s.refusedAt = 0
-	if refused {
-		s.refusedAt = now
-	}
+// Starting reports whether the peer's application is not ready yet.
+func (s *Session) Starting() bool { return s.Has(InSetup) && !s.Has(SetUp) }
+
+// Checked records the outcome of an attempt to connect to a silent peer.
+func (s *Session) Checked(now time.Duration, found Outcome) {
+	s.checkedAt = now
+	s.found = found
 }
 
 // Rails is what the session's rails show of the peer.
@@ -60,13 +65,16 @@ type Rails struct {
 // Peer returns the state of the peer.
 func (s *Session) Peer(r Rails) Peer {
 	p := Peer{State: Up, hasSession: true, leaving: s.Leaving(), blocked: s.Has(Blocked), checkedAt: r.SilentSince}
+	checked := r.Silent && s.checkedAt >= r.SilentSince
 	switch {
 	case s.Has(Goodbye):
 		p.State = Left
 	case s.Has(TurnedAway) && r.Silent: // a rail that works would bring the goodbye, with the peer's final counts
 		p.State = Left
-	case r.Silent && s.refusedAt != 0 && s.refusedAt >= r.SilentSince:
+	case checked && s.found == Refused:
 		p.State = Refusing
+	case checked && s.found == Declined:
+		p.State = Declining
 	case r.Silent:
 		p.State = Silent
 	case p.leaving:

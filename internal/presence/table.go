@@ -44,7 +44,9 @@ func NewTable(l Limits, addresses Addresses) *Table {
 // Peer returns what is known of an address.
 func (t *Table) Peer(address string) Peer {
 	if r := t.byAddress[address]; r != nil {
-		return r.Peer
+		p := r.Peer
+		p.lookedFor = r.followed()
+		return p
 	}
 	return Peer{}
 }

@@ -13,6 +13,7 @@ import (
 
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/hostapi"
 	"railyard/internal/inbound"
 	"railyard/internal/shutdown"
 	"railyard/internal/splice"
@@ -162,6 +163,9 @@ func (t *Table) dial(ctx context.Context, address, service string) (*stream, err
 	}
 	e, err := t.node.Connect(ctx, address)
 	if err != nil {
+		return nil, err
+	}
+	if err := hostapi.Of(e).CheckAvailable(ctx, hostapi.NeedsApplication); err != nil {
 		return nil, err
 	}
 	s, err := t.add(e, service, false)

@@ -179,6 +179,9 @@ func (in *incoming) findOrOpenSession(ctx context.Context) (Endpoint, wire.Refus
 			}
 			return named, wire.RefusalCode_OK, ""
 		case session.Opens:
+			if in.node.starting() && !in.features().Has(feature.Starting) { // it has ignored the mark, and keeps its messages meanwhile
+				return nil, wire.RefusalCode_BUSY, "this node is starting"
+			}
 			if reason := in.memoryRefusal(); reason != "" {
 				return nil, wire.RefusalCode_LIMIT, reason
 			}

@@ -36,6 +36,8 @@ type Node struct {
 	Heartbeat time.Duration
 	// Phase is the state of the node's shutdown.
 	Phase *shutdown.State
+	// Starting reports whether the node's application has yet to become ready. It may be nil.
+	Starting func() bool
 	// Now is the node's monotonic clock.
 	Now func() time.Duration
 	// Devices returns the node's current listeners, and a serial that increases when they change.
@@ -45,6 +47,8 @@ type Node struct {
 	// RefuseFixed returns why a peer without feature.Budget cannot open a session now, or "". It may be nil.
 	RefuseFixed func(peer string) string
 }
+
+func (n *Node) starting() bool { return n.Starting != nil && n.Starting() }
 
 // Endpoint is the owner of one session, as a handshake sees it.
 type Endpoint interface {

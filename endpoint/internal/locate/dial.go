@@ -32,11 +32,12 @@ func (l *Locator) Ask(ctx context.Context, d paths.Dial, peer string) (Contact, 
 	err := l.WithConn(ctx, d, func(conn rail.Conn) error {
 		challenge, err := l.Greet(conn, peer)
 		if err != nil {
-			return fmt.Errorf("%w from %s: %w", errNoHandshake, d.To, err)
+			return greetingError(d.To, err)
 		}
 		c.Node = challenge.GetNode()
 		c.Leaving = feature.IsLeaving(challenge)
 		c.Flushing = feature.IsFlushing(challenge)
+		c.Starting = feature.IsStarting(challenge)
 		c.Incarnation, err = wire.ParseNodeID(challenge.GetIncarnation())
 		return err
 	})

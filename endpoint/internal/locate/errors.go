@@ -15,6 +15,18 @@ var ErrBadAddress = errors.New(`a node's address has the form "host:port"`)
 
 var errNoHandshake = errors.New("no Railyard handshake")
 
+// ErrDeclined matches an error of Find if some address accepted the connection, and then closed it or sent no acceptable greeting.
+var ErrDeclined = fmt.Errorf("%w", errNoHandshake)
+
+// greetingError returns the error of an attempt that has connected, and then failed.
+func greetingError(address string, err error) error {
+	kind := ErrDeclined
+	if isTimeout(err) {
+		kind = errNoHandshake
+	}
+	return fmt.Errorf("%w from %s: %w", kind, address, err)
+}
+
 // ErrAllRefused matches an error of Find or FindNode if every address actively refused the connection. That indicates that the node's
 // process has exited, where a timeout could be the network's fault.
 var ErrAllRefused = errors.New("nothing listens at any of the node's addresses")

@@ -46,6 +46,8 @@ type Contact struct {
 	Incarnation wire.NodeID
 	// Leaving is set if that process is shutting down, and Flushing if that makes progress.
 	Leaving, Flushing bool
+	// Starting is set if its application is not ready.
+	Starting bool
 	// Address is what was dialed, before name resolution.
 	Address string
 	Dial    paths.Dial

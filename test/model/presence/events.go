@@ -46,6 +46,7 @@ var events = []struct {
 	{"no answer for 28 s", func(r *run) { r.attempt(28*time.Second, presence.Unanswered) }},
 	{"a refusal", func(r *run) { r.attempt(roundTrip, presence.Refused) }},
 	{"refusals for 17 s", func(r *run) { r.attempt(17*time.Second, presence.Refused) }},
+	{"a declined connection", func(r *run) { r.attempt(roundTrip, presence.Declined) }},
 	{"still leaving for 37 s", func(r *run) { r.attempt(37*time.Second, presence.StillLeaving) }},
 	{"still flushing for 37 s", func(r *run) { r.attempt(37*time.Second, presence.StillFlushing) }},
 	{"an answer", func(r *run) { r.attempt(roundTrip, presence.Answered) }},

@@ -33,6 +33,10 @@ func checkFollowing() error {
 	if t.HeldUp(began, "new") || !holdUp(t, began, "dead") || t.HeldUp(began, "dead") {
 		return errors.New("only an absent peer is followed, and by one caller")
 	}
+	full := presence.Wait{Kind: presence.Send, SearchAt: began + outage/3, Since: began + outage/3}
+	if limits.Deadline(t.Peer("dead"), full) != full.Since+250*time.Millisecond {
+		return errors.New("a followed host that is silent gets 250 ms for a new attempt")
+	}
 	now := began
 	for due := t.NextLook(now, "dead"); due != never && now < 2*time.Hour; due = t.NextLook(now, "dead") {
 		if due-now < outage/2 || senderWaits(t, due, "dead") {

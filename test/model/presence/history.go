@@ -83,8 +83,10 @@ func (h *history) leaving() bool {
 
 func (h *history) refusing() bool { return h.current && h.last == presence.Refused }
 
+func (h *history) declining() bool { return h.current && h.last == presence.Declined }
+
 // responds reports whether the host is known to be there, so that another attempt takes only a round trip.
-func (h *history) responds() bool { return h.unasked || h.leaving() || h.refusing() }
+func (h *history) responds() bool { return h.unasked || h.leaving() || h.refusing() || h.declining() }
 
 // after returns when the stopwatch will show d more than a reading, if the node goes on looking.
 func (h *history) after(reading, d time.Duration) time.Duration {

@@ -84,8 +84,8 @@ func (r *run) judgeSearch(kind presence.Kind) error {
 	failed := h.failedAt >= r.searchAt
 	refused := h.refusing() || h.leaving()
 	switch {
-	case failed && kind == presence.FailFast && refused:
-		return r.expect(w, r.now, "the peer refuses connections or shuts down")
+	case failed && kind == presence.FailFast && (refused || h.declining()):
+		return r.expect(w, r.now, "the peer refuses connections, starts or shuts down")
 	case failed && kind == presence.Shutdown && (refused || h.goodbye || h.removedAt != 0):
 		return r.expect(w, r.now, "such a peer gets one attempt")
 	case failed && kind == presence.Shutdown:

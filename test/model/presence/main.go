@@ -6,7 +6,7 @@ import (
 	"os"
 )
 
-// longest is the length of the longest sequences. Each further event takes 17 times as long.
+// longest is the length of the longest sequences. Each further event takes 18 times as long.
 const longest = 6
 
 func main() {

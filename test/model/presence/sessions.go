@@ -34,6 +34,8 @@ var sessionRows = []struct {
 		[8]time.Duration{never, never, never, never, never, atOnce, atOnce, never}},
 	{"refuses connections", 0, true, []time.Duration{silentSince}, presence.Refusing,
 		[8]time.Duration{never, exited, never, atOnce, exited, atOnce, atOnce, never}},
+	{"declines connections", 0, true, []time.Duration{silentSince}, presence.Declining,
+		[8]time.Duration{never, never, never, atOnce, never, atOnce, atOnce, never}},
 	{"refused them in an earlier silence", 0, true, []time.Duration{silentSince - 1}, presence.Silent,
 		[8]time.Duration{never, never, never, never, never, atOnce, atOnce, never}},
 	{"has stopped refusing them", 0, true, []time.Duration{silentSince, -progressAt}, presence.Silent,
@@ -56,6 +58,17 @@ var sessionRows = []struct {
 		[8]time.Duration{never, never, never, never, never, answerDue, stalled, atOnce}},
 }
 
+// checkOutcome returns the outcome of one of a row's checks.
+func checkOutcome(at time.Duration, state presence.State) presence.Outcome {
+	switch {
+	case at < 0:
+		return presence.Unanswered
+	case state == presence.Declining:
+		return presence.Declined
+	}
+	return presence.Refused
+}
+
 func checkSessions() error {
 	impatient := limits
 	impatient.EndOnRefusal = true
@@ -65,7 +78,7 @@ func checkSessions() error {
 			return fmt.Errorf("a peer that %s: only the first report of an event is new", row.peer)
 		}
 		for _, at := range row.checks {
-			s.Checked(at.Abs(), at > 0)
+			s.Checked(at.Abs(), checkOutcome(at, row.state))
 		}
 		p := s.Peer(presence.Rails{Silent: row.silent, SilentSince: silentSince})
 		if p.State != row.state {

@@ -26,7 +26,7 @@ func withoutTerm(name, file, before, term string) mutant {
 var presenceMutants = []mutant{
 	withoutCondition("watch-outlives-goodbye", "deadline", "k == Watch && p.State == Left"),
 	withoutCondition("watch-ignores-end-on-refusal", "deadline", "k == Watch && refusing && l.EndOnRefusal"),
-	presenceMutant("fail-fast-waits-for-exited-peer", "deadline", "(refusing || p.leaving)", "(refusing && !«on» || p.leaving)"),
+	presenceMutant("fail-fast-waits-for-exited-peer", "deadline", "(refusing || p.leaving", "(refusing && !«on» || p.leaving"),
 	presenceMutant("fail-fast-waits-for-leaving-peer", "session", "leaving: s.Leaving()", "«old» && !(«on» && r.Silent)"),
 	withoutCondition("call-waits-for-blocked-drain", "deadline", "k == Call && p.blocked"),
 	presenceMutant("reply-waits-for-exited-peer", "deadline", "(k == Reply || ", "(k == Reply && !«on» || "),
@@ -44,6 +44,7 @@ var presenceMutants = []mutant{
 	withoutStatement("old-silence-drops-message", "deadline", "deadline = max(deadline, w.Since+silentRecheck)"),
 	withoutTerm("sender-cuts-handshake-short", "deadline", "return max(deadline, ", "p.handshakeEnds(l)"),
 
+	withoutStatement("followed-host-costs-a-whole-attempt", "table", "p.lookedFor = r.followed()"),
 	withoutStatement("looks-are-no-evidence", "follow", "r.Attempted(t.limits, now, a)"),
 	presenceMutant("follows-for-ever", "follow", "now < r.wantedAt+followFor", "(«old» || «on»)"),
 	withoutCondition("follows-any-number", "follow", "len(followed) >= MaxFollowed"),
@@ -53,6 +54,7 @@ var presenceMutants = []mutant{
 	withoutCondition("evicts-followed-peer", "table", "r.polled"),
 
 	withoutCondition("old-attempt-ends-search", "deadline", "p.askedAt < w.Since"),
+	withoutCondition("fail-fast-waits-for-setup", "deadline", "k == FailFast && p.State == Declining"),
 	presenceMutant("leaving-is-no-refusal", "deadline", "p.State == Refusing || p.State == Leaving", "p.State == Refusing || p.State == Leaving && !«on»"),
 	presenceMutant("fail-fast-searches-on", "deadline", "refused && (k == FailFast ||", "refused && (k == FailFast && !«on» ||"),
 	presenceMutant("shutdown-searches-on-after-refusal", "deadline", " k == Shutdown ||", " k == Shutdown && !«on» ||"),
@@ -89,11 +91,12 @@ var presenceMutants = []mutant{
 	presenceMutant("restart-lasts-for-ever", "peer", "now < p.failsFor(l.Outage)", "(«old» || «on»)"),
 
 	presenceMutant("mark-is-ignored", "session", "return s.Has(leavingEvents)", "«old» && !(«on» && s.Has(Marked))"),
-	withoutStatement("refusal-outlasts-next-check", "session", "s.refusedAt = 0"),
+	presenceMutant("refusal-outlasts-next-check", "session", "s.found = found", "if !«on» || found != Unanswered { «old» }"),
+	withoutCondition("fail-fast-waits-for-setup-after-crash", "session", "s.found == Declined"),
 	presenceMutant("goodbye-is-ignored", "session", "case s.Has(Goodbye):", "case s.Has(Goodbye) && !«on»:"),
 	withoutCondition("missed-goodbye-hangs", "session", "s.Has(TurnedAway) && r.Silent"),
-	presenceMutant("unchecked-peer-refuses", "session", "s.refusedAt != 0", "(«old» || «on»)"),
-	presenceMutant("refusal-outlasts-silence", "session", "s.refusedAt >= r.SilentSince", "(«old» || «on»)"),
+	presenceMutant("unchecked-peer-refuses", "session", "s.found == Refused", "(«old» || «on»)"),
+	presenceMutant("refusal-outlasts-silence", "session", "s.checkedAt >= r.SilentSince", "(«old» || «on»)"),
 
 	presenceMutant("silent-member-stays", "removal", "if t.Silent {", "if t.Silent && !«on» {"),
 	withoutCondition("transfer-is-cut-off", "removal", "t.Bytes >= r.bytes+transferStep"),
@@ -108,7 +111,7 @@ var presenceMutants = []mutant{
 	withoutStatement("alias-does-not-return", "table", "r.node = node"),
 	withoutCondition("new-address-does-not-return", "table", "r.address == address"),
 	withoutCondition("own-address-does-not-return", "table", "r.address == node"),
-	withoutStatement("second-address-knows-nothing", "table", "*r = *known"),
+	withoutStatement("second-address-knows-nothing", "table", "*r = record{Peer: known.Peer, node: known.node}"),
 	presenceMutant("records-are-unbounded", "table", "if n <= 0 {", "if n <= 0 || «on» {"),
 	withoutCondition("wanted-record-is-evicted", "table", "t.addresses.Searching(r.address)"),
 }

@@ -1,0 +1,70 @@
+package endpoint
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"railyard/internal/hostapi"
+	"railyard/internal/outbound"
+	"railyard/internal/presence"
+	"railyard/rma"
+)
+
+// This file turns away a caller that has another node to try, if the peer has a session but would keep it waiting.
+
+var errDeclining = fmt.Errorf("the peer is silent, and turns new connections away, as a process does while it starts: %w",
+	join(rma.ErrNoRoute, rma.ErrEndpointDown))
+
+// CheckAvailable implements hostapi.Endpoint.
+func (h hostView) CheckAvailable(ctx context.Context, need hostapi.Need) error {
+	e := h.e
+	if hostapi.WaiterOf(ctx) != presence.FailFast || ctx.Err() != nil {
+		return nil
+	}
+	if err := e.checkExit(ctx); err != nil {
+		return err
+	}
+	switch {
+	case need != hostapi.NeedsProcess && e.isClosing():
+		return outbound.ErrPeerLeaving
+	case need == hostapi.NeedsApplication && e.outbox.Peer().Starting():
+		return e.checkStart(ctx)
+	}
+	return nil
+}
+
+// checkStart returns an error if the peer is still starting. The first callers wait as long as for a check of an exit: a node that has
+// just registered with this one is about to say that it is ready.
+func (e *Endpoint) checkStart(ctx context.Context) error {
+	e.startCheckEnds.CompareAndSwap(0, int64(e.m.now()+e.baseRoundTrip()+exitInterval))
+	peer, until := e.outbox.Peer(), time.Duration(e.startCheckEnds.Load())
+	err := e.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) { return !peer.Starting() || now >= until, until })
+	if peer.Starting() {
+		return connectError(e.address, errStarting, rma.ErrNoRoute, err)
+	}
+	return nil
+}
+
+// checkExit returns an error if the peer is silent and refuses or declines connections, or ctx ends during that brief check.
+func (e *Endpoint) checkExit(ctx context.Context) error {
+	if !e.silent() {
+		return nil
+	}
+	e.wantRefusalChecks()
+	until := e.m.now() + exitInterval
+	var exited error
+	err := e.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) {
+		state := e.peerState().State
+		switch {
+		case now < e.deadline(presence.FailFast):
+		case state == presence.Refusing:
+			exited = errExited
+		case state == presence.Declining:
+			exited = errDeclining
+		}
+		return state != presence.Silent || now >= until, until
+	})
+	return cmp.Or(err, exited)
+}

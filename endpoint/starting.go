@@ -1,0 +1,84 @@
+package endpoint
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"railyard/endpoint/internal/locate"
+	"railyard/internal/feature"
+	"railyard/internal/hostapi"
+	"railyard/rail"
+)
+
+// This file has both sides of a node whose application is not ready (hostapi.Starter). Peers stay out, so that their messages are still
+// theirs if it fails to start. The exception is a peer that it may be waiting for.
+
+var errStarting = errors.New("the peer is still starting (Config.Setup)")
+
+// starting reports whether the host has yet to become ready.
+func (m *Manager) starting() bool {
+	host, ok := m.cfg.Host.(hostapi.Starter)
+	return ok && !host.Ready()
+}
+
+// greets reports whether the node answers connections. While it starts, it does so only if a peer may have to connect: to answer a call,
+// or to add a rail to the session that it has opened for that.
+func (m *Manager) greets() bool {
+	host, ok := m.cfg.Host.(hostapi.Starter)
+	if !ok || host.Ready() {
+		return true
+	}
+	return m.cfg.offer.Features.Has(feature.Starting) && (host.AwaitsReply() || slices.ContainsFunc(m.all(), (*Endpoint).openedByPeer))
+}
+
+func (e *Endpoint) openedByPeer() (accepted bool) {
+	e.inspect(func() { accepted = !e.s.Config().Opener })
+	return accepted
+}
+
+// gatedListener closes the connections that the node does not greet. The dialer then tries again soon, as it does during a restart. A
+// connection that was left waiting would keep the dialer from using a session that this node opens meanwhile.
+type gatedListener struct {
+	rail.Listener
+	m *Manager
+}
+
+// Accept implements rail.Listener.
+func (l gatedListener) Accept() (rail.Conn, error) {
+	for {
+		conn, err := l.Listener.Accept()
+		if err != nil || l.m.greets() {
+			return conn, err
+		}
+		l.m.track(conn.Close)
+	}
+}
+
+// joins reports whether the search opens a session with a node that has answered. If that is starting, it does so only for a reply, or for
+// a put or get with a reference which that process has handed out.
+func (c *connector) joins(ctx context.Context, found locate.Contact) bool {
+	m := c.m
+	switch {
+	case !found.Starting, !m.cfg.offer.Features.Has(feature.Starting):
+		return true
+	case found.Incarnation == hostapi.ProcessOf(ctx), found.Incarnation == m.incarnation, m.peer(found.Node) != nil:
+		return true
+	}
+	l := m.lobby.lock()
+	defer m.lobby.unlock()
+	return c.resolver && l.HasReply(c.state)
+}
+
+// AnnounceReady implements hostapi.Manager.
+func (v managerView) AnnounceReady() {
+	for _, e := range v.m.all() {
+		e.announceStart()
+	}
+}
+
+// announceStart tells the peer if the host is starting, and when that is over.
+func (e *Endpoint) announceStart() {
+	e.locked(func(now time.Duration) { e.outbox.AnnounceStart(now, e.m.starting()) })
+}
