@@ -19,6 +19,7 @@ import (
 
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 )
 
 // floodCase is a flood of messages from node 0 to node 1. It runs on the fake clock, so its figures follow from the protocol alone.
@@ -90,6 +91,7 @@ func (f floodCase) run(t *testing.T) {
 
 // Requests wait behind little of a flood of messages to other actors, and the flood still fills the rails.
 func TestRequestsPassAFloodOfMessages(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	const lan = 200 * time.Microsecond
 	for _, f := range []floodCase{
 		{rails: 2, rate: 125e6, size: 32_000, targets: 1, trip: lan, queueing: 2500 * time.Microsecond},

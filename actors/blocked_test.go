@@ -10,6 +10,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/support/testenv"
 )
 
 const (
@@ -28,6 +29,7 @@ func sendBlocks(from *actorstest.Node, to *actor.PID) time.Duration {
 }
 
 func TestRelaysThatWaitForCreditLoseNothing(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, withContext := range []bool{false, true} {
 		onNodes(t, 4, func(c *actors.Config) { c.MaxOverflow = 1 }, func(t *testing.T, c *actorstest.Cluster) {
 			const parts = 8

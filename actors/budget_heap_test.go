@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -44,6 +45,7 @@ func sendersHeap() (bytes int64) {
 
 // The peers are in this process too. Apart from sendersHeap, their side of each session counts against the server.
 func TestTheHeapStaysWithinTheBudget(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	count, sizes, change := 16, []int{8, 1 << 10, 17 << 10, 300 << 10}, func(c *Config) { c.MaxMemory, c.MaxMessage = 16<<20, 1<<20 }
 	if *manyPeers {
 		count, sizes, change = 300, append(sizes, 4<<20), func(*Config) {}

@@ -18,6 +18,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -522,6 +523,7 @@ func TestARefusedStreamNamesItsLimit(t *testing.T) {
 
 // The times are virtual, so they show the cost of the protocol and not that of this machine. Growing a window takes one round trip.
 func TestALonePeerLosesNoThroughput(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	const total, rtt = 96 << 20, 40 * time.Millisecond
 	loads := map[string]func(t *testing.T, a, b *actorstest.Node){
 		"stream": func(t *testing.T, a, b *actorstest.Node) {

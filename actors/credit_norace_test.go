@@ -15,10 +15,12 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/support/testenv"
 )
 
 // After more busy actors than the session's table has names for, a stuck one still gets only its share.
 func TestSharesOutlastTheNameTable(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	twoNodes(t, func(c *actors.Config) { c.Window = 6 * smallWindow }, func(t *testing.T, a, b *actorstest.Node) {
 		var wrong atomic.Int64
 		sink := serving(b, func(ctx actor.Context, m []byte) {

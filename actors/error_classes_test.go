@@ -23,6 +23,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/endpoint"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -359,6 +360,7 @@ func observe(t *testing.T, provoke func(*scene) error) (before, after, runs int,
 }
 
 func TestEachErrorBehavesAsItsDocumentedClass(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	classes := documentedClasses(t)
 	require.ElementsMatch(t, slices.Collect(maps.Keys(classes)), slices.Collect(maps.Keys(documentedErrors)))
 	for name, d := range documentedErrors {

@@ -18,6 +18,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/raced"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -38,6 +39,7 @@ func measureLeaseUsage(t *testing.T, n *actorstest.Node) leaseUsage {
 
 // A few thousand buffers are leased at any time. Most are small, and one in a thousand has up to 16 MiB.
 func TestManyLeasesLeaveUsageFlat(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	onNodes(t, 1, nil, func(t *testing.T, c *actorstest.Cluster) {
 		n, random := c.Node(0), rand.New(rand.NewPCG(1, 1))
 		const limit = 128 << 20

@@ -16,6 +16,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/endpoint"
+	"railyard/internal/support/bubble"
 	"railyard/rma"
 )
 
@@ -209,7 +210,7 @@ func TestFreeRefusesMemoryOfAPutThatWaitsToConnect(t *testing.T) {
 // The gets overlap, so some reply is always in flight. One of them begins at every stage of the session's end.
 func TestShutdownBesideAStreamOfGets(t *testing.T) {
 	for offset := range 20 {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			c := actorstest.New(t, 2, actorstest.Links(20*time.Millisecond, 0))
 			_, ref := referred(t, c.Node(1), 32<<10, readWrite)
 			client := c.Node(0)

@@ -13,6 +13,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"railyard/internal/support/testenv"
 )
 
 // This file: numbers larger than a few. As large as in the field they are in test/chaos, which measures besides.
@@ -66,7 +68,9 @@ func TestThousandsOfWatches(t *testing.T) {
 	}
 	took := time.Since(known)
 	t.Logf("%d watches told within %v", watchers*childActors, took)
-	require.Less(t, took, 2*time.Second)
+	if testenv.AtLeast(t, testenv.Release) {
+		require.Less(t, took, 2*time.Second)
+	}
 	require.Zero(t, a.watches.Len())
 	mu.Lock()
 	defer mu.Unlock()

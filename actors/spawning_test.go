@@ -12,6 +12,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/support/bubble"
 )
 
 // Protoactor registers a name before the mailbox can run, and a peer cannot know when SpawnNamed returns.
@@ -37,7 +38,7 @@ func TestMessagesWaitForAnActorThatIsBeingSpawned(t *testing.T) {
 	for kind, mailbox := range mailboxes {
 		for name, send := range senders {
 			t.Run(kind+"/"+name, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
+				bubble.Test(t, func(t *testing.T) {
 					c := actorstest.New(t, 2)
 					props := actor.PropsFromFunc(func(ctx actor.Context) {
 						if m, ok := ctx.Message().([]byte); ok {
@@ -66,7 +67,7 @@ func TestTheWaitForAFailedSpawnEndsWithTheSystem(t *testing.T) {
 	}
 	for name, send := range senders {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { // it fails if a goroutine is left waiting
+			bubble.Test(t, func(t *testing.T) { // it fails if a goroutine is left waiting
 				c := actorstest.New(t, 2)
 				props := actor.PropsFromFunc(func(actor.Context) { t.Error("the actor ran") },
 					actor.WithOnInit(func(actor.Context) { panic("bad configuration") }))
@@ -80,7 +81,7 @@ func TestTheWaitForAFailedSpawnEndsWithTheSystem(t *testing.T) {
 
 func TestTheTestKitStopsAnActorThatIsBeingSpawned(t *testing.T) {
 	var stopped atomic.Bool
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		props := actor.PropsFromFunc(func(ctx actor.Context) {
 			if _, ok := ctx.Message().(*actor.Stopped); ok {
 				stopped.Store(true)

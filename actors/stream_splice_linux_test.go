@@ -84,6 +84,7 @@ func skipWithoutSplicing(t *testing.T) {
 }
 
 func TestStreamsSpliceOrSayWhyNot(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for name, c := range map[string]struct {
 		prepare func(*testing.T, *Config)
 		reason  string
@@ -114,6 +115,7 @@ func TestStreamsSpliceOrSayWhyNot(t *testing.T) {
 
 // A call can begin to fail while the stream holds pages. If those have just been given back, the stream notices the filter instead.
 func TestStreamsCopyOnceSplicingFails(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for name, c := range map[string]struct {
 		call  uint32
 		errno unix.Errno

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/internal/support/raced"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -58,6 +59,7 @@ type stormPut struct {
 // A put that is canceled or revoked in flight never writes to memory that has been reused, breaks no rail or endpoint, and does not
 // disturb other traffic. With RDMA, a revoke does cost connections: see TestAbortedRDMAWriteSparesReusedMemory.
 func TestStormOfCancelsAndRevokesSparesReusedMemory(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	allStreams(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
 		bd := newBed(t, kind, bedSpec{rails: 2, both: func(c *Config) {

@@ -8,15 +8,20 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
 // soon bounds a call that must not wait for the network. It is generous because the machine may be busy.
 const soon = 5 * time.Second
 
-// within runs f and fails the test if it takes longer than limit.
+// within runs f and fails the test if it takes longer than limit. In real time, that needs the quiet machine of the release tier.
+// Lower tiers only notice a hang.
 func within(t testing.TB, limit time.Duration, what string, f func()) {
 	t.Helper()
+	if !inBubble() && !testenv.AtLeast(t, testenv.Release) {
+		limit = max(limit, patience)
+	}
 	begin := time.Now()
 	f()
 	require.Less(t, time.Since(begin), limit, what)
@@ -142,6 +147,7 @@ func TestCancelByContextReturnsWithinCancelWait(t *testing.T) {
 
 // Revoke is local. It does not wait for the peer, and data that is still in the network never lands.
 func TestRevokeWithoutAnyRailBlocksLateWrites(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Plain)
 	overKinds(t, func(t *testing.T, kind string) {
 		for _, outage := range outages {
 			runOver(t, kind, outage.name, func(t *testing.T) {

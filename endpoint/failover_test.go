@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/endpoint/session"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"
@@ -18,6 +19,7 @@ import (
 
 // A rail that fails at any moment loses and duplicates nothing. The application sees only events.
 func TestRailFailureIsOnlyAnEvent(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Plain)
 	allKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
 		bd := newBed(t, kind, bedSpec{rails: 3, both: withoutBackoff(t)})
@@ -206,6 +208,7 @@ func (bd *bed) unchanged(region *rma.Region, word uint64) {
 
 // Progress never depends on a heartbeat: with hours between heartbeats, bursts on idle rails still get through.
 func TestNoWorkWaitsForAHeartbeat(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	allKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
 		bd := newBed(t, kind, bedSpec{both: func(c *Config) {

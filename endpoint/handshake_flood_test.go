@@ -12,12 +12,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rma"
 )
 
 // Clients that connect, send garbage and disconnect cost a running load little throughput, and leave no state behind.
 func TestHandshakeFloodBarelySlowsTraffic(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Plain)
 	strangers := sized(300, 10_000)
 	bd := newBed(t, rail.KindTCP, bedSpec{rails: 1, both: func(c *Config) { c.Secret, c.Health = callerSecret, patientHealth }})
 	region := bd.b.register(t, 1<<20, rma.RemoteWrite)

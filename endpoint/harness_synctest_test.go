@@ -12,7 +12,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
 
-	_ "railyard/internal/support/bubble" // for smaller actor systems
+	"railyard/internal/support/bubble"
 	"railyard/rail"
 	"railyard/rail/railtest"
 	"railyard/rma"
@@ -24,7 +24,7 @@ import (
 // virtually runs a test in a synctest bubble.
 func virtually(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		// Periodic timers would keep the fake clock running forever in a test that hangs.
 		dog := time.AfterFunc(24*time.Hour, func() { panic("the test waits for what does not come") })
 		t.Cleanup(func() {

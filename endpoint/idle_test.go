@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -49,6 +50,7 @@ func idleClient(order string) {
 
 // Thousands of idle connections use bounded resources, and keep no peer out.
 func TestThousandsOfIdleConnectionsKeepNoPeerOut(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	n := 10000
 	var limit syscall.Rlimit
 	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))

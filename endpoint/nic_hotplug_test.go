@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rail/railtest"
 	"railyard/rma"
@@ -140,6 +141,7 @@ func (p *hotplugBed) awaitRails(want ...string) {
 
 // NICs come and go at both ends under load. Each has a rail while it exists, and no data is lost.
 func TestRailsFollowNICsThatComeAndGo(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Plain)
 	virtually(t, func(t *testing.T) {
 		p := newHotplugBed(t, nil, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24"})
 		p.awaitRails("10.0.0.1>10.0.0.2")
@@ -292,6 +294,7 @@ func TestProbesFindTheRoutedPairsThatWork(t *testing.T) {
 
 // A peer that keeps announcing new NICs causes only a bounded rate of dials.
 func TestFloodOfNICUpdatesCausesBoundedDials(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	virtually(t, func(t *testing.T) {
 		dials := &countedKind{}
 		p := newHotplugBed(t, func(c *Config) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -42,6 +43,7 @@ func hasLanded(memory, data []byte, at int) bool {
 // A put that is canceled or revoked during its RDMA write never lands in reused memory. Revoking a region breaks the connections that
 // were writing to it, and their rails come back.
 func TestAbortedRDMAWriteSparesReusedMemory(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	bd := newBed(t, oneSidedKind, bedSpec{rails: 2, both: func(c *Config) { c.Health = patientHealth }})
 	size := 1 << 20 / scale
 	data, other := make([]byte, size), slices.Repeat([]byte{1}, size)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"
@@ -16,6 +17,7 @@ import (
 
 // All rails are silent for seconds and then recover. Everything completes, and no endpoint ends.
 func TestOutageOfAllRailsIsWaitedOut(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	allKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
 		bd := newBed(t, kind, bedSpec{rails: 2})
@@ -152,6 +154,7 @@ func (p *peer) held(target string) int {
 
 // When the peer is gone, every open operation and message fails exactly once, with a typed error, within OutageLimit.
 func TestUnreachablePeerFailsAllOpenWorkOnce(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	allKinds(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{a: func(c *Config) { c.OutageLimit = 5 * time.Second }})
 		work := openWork(bd)
@@ -170,6 +173,7 @@ func TestUnreachablePeerFailsAllOpenWorkOnce(t *testing.T) {
 // The peer falls silent while all sockets stay open, as after a power loss. Both ends notify their applications within OutageLimit plus
 // the detection time, and a new session begins when the peer is back.
 func TestSilentPeerFailsAllOpenWorkOnce(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	allKinds(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{both: func(c *Config) { c.OutageLimit = 5 * time.Second }})
 		back := bd.back()
@@ -198,6 +202,7 @@ func TestSilentPeerFailsAllOpenWorkOnce(t *testing.T) {
 
 // A peer restarts at the same address. Its new incarnation ends the old session, and the next one works.
 func TestPeerRestartBeginsANewSession(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Plain)
 	allKinds(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{})
 		old := bd.b.register(t, 8, rma.RemoteWrite)
@@ -241,6 +246,7 @@ func TestPeerShutdownFinishesAcceptedWorkAndFailsTheRest(t *testing.T) {
 
 // Two nodes that connect to each other at the same time end up with one session, and lose nothing.
 func TestSimultaneousConnectsYieldOneSession(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	overKinds(t, func(t *testing.T, kind string) {
 		for round := range fewer(50) {
 			ok := runOver(t, kind, fmt.Sprint("round", round), func(t *testing.T) { connectBoth(t, kind) })

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/support/testenv"
 	"railyard/rail/railtest"
 	"railyard/rma"
 	"railyard/supervision"
@@ -51,6 +52,7 @@ func stalePut(t *testing.T, bd *bed, memory []byte, delay time.Duration) int {
 }
 
 func TestRevokeWithRecycledKeys(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	for name := range nicModels {
 		t.Run(name, func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/endpoint/session"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rail/railtest"
 	"railyard/rma"
@@ -176,6 +177,7 @@ var calls = map[string]func(bd *bed, e *Endpoint, c *chores){
 // A panic in the session ends that session at both ends and nothing else, whatever the call and the damage. Open work completes once with
 // an unknown outcome, the peer is told, and the next session works.
 func TestSessionPanicInAnyCallEndsOnlyThatSession(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	left := fewer(2 * len(sabotages) * len(calls)) // a random subset, since map order varies
 	for how, spoil := range sabotages {
@@ -201,6 +203,7 @@ func TestSessionPanicInAnyCallEndsOnlyThatSession(t *testing.T) {
 
 // The same holds for panics in the calls that connections make.
 func TestSessionPanicDuringIOEndsOnlyThatSession(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	for how, spoil := range sabotages {
 		for _, end := range []string{"dialer", "acceptor"} {

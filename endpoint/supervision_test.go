@@ -12,6 +12,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"
@@ -70,6 +71,7 @@ func (b *bomb) count() int {
 
 // A panic in a rail or transport actor closes one connection. No data is lost or duplicated, and the supervisor publishes one event.
 func TestPanicInRailOrTransportActorCostsOneConnection(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, c := range []struct {
 		name string
 		bomb *bomb

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -27,6 +28,7 @@ func scattered(random *rand.Rand, count, largest int) (pieces []rma.Piece, image
 }
 
 func TestVectoredPutsAndGets(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	overKinds(t, func(t *testing.T, kind string) {
 		random := seeded(t)
 		for _, checksums := range []bool{false, true} {

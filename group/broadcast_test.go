@@ -10,6 +10,7 @@ import (
 
 	"railyard/actors"
 	"railyard/group"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -105,6 +106,7 @@ func TestTheSenderReusesItsMemoryAfterACancel(t *testing.T) {
 }
 
 func TestTheOthersBypassAMember(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for name, fault := range map[string]func(w *world, g *group.Group, node int){
 		"slow":     func(w *world, _ *group.Group, node int) { w.Limit(node, rate/10, rate/10) },
 		"stuck":    func(w *world, g *group.Group, node int) { w.tell(g, node-1, doSleep) },

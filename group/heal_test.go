@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/group"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 	"railyard/supervision"
 )
@@ -174,6 +175,7 @@ func TestAnUnlistedMemberAnswersItsCallsWithinALimit(t *testing.T) {
 
 // Versions follow each other as soon as a quorum has them. The series is long, since finding the chain's order costs a member up to five.
 func TestNoMemberStarves(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	const members, versions, size = 6, 48, 1 << 20
 	for name, c := range map[string]struct {
 		prepare func(w *world)
@@ -220,6 +222,7 @@ func TestAMemberBecomesLiveAmongVersionsThatItCannotKeepUpWith(t *testing.T) {
 }
 
 func TestTheChainRemembersIsolationUntilItEnds(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Plain)
 	inWorld(t, 5, func(t *testing.T, w *world) {
 		size := 2 << 20
 		w.limit(5, 10*rate)

@@ -2,7 +2,6 @@ package actorstest_test
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -10,6 +9,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/support/bubble"
 	"railyard/rma"
 )
 
@@ -37,7 +37,7 @@ func TestDocumentedDetectionTimes(t *testing.T) {
 		"partition, EndOnRefusal": {partition, true, 30, 33},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				c := actorstest.New(t, 2, actorstest.Configure(func(_ int, cfg *actors.Config) { cfg.EndOnRefusal = test.endOnRefusal }))
 				watched := c.Node(1).System.Root.Spawn(actor.PropsFromFunc(func(actor.Context) {}))
 				noticed := make(chan time.Time, 1)
@@ -62,7 +62,7 @@ func TestDocumentedDetectionTimes(t *testing.T) {
 }
 
 func TestACallToAStoppedNodeWaitsFromItsOwnStart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := actorstest.New(t, 2)
 		_, err := c.Node(0).Connect(t.Context(), c.Node(1).Address())
 		require.NoError(t, err)

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -22,7 +21,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/actors/grain"
-	_ "railyard/internal/support/bubble" // for smaller actor systems
+	"railyard/internal/support/bubble"
 	"railyard/rma"
 )
 
@@ -80,7 +79,7 @@ func (m *members) ask(t *testing.T, identity, request string, limit time.Duratio
 
 // onMembers runs a test on two members, with the identity of an active grain on the second.
 func onMembers(t *testing.T, test func(t *testing.T, m *members, identity string)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		m := &members{Cluster: actorstest.New(t, 2, actorstest.Configure(func(_ int, c *actors.Config) {
 			c.Errors = map[string]error{"asked": errAsked, "dead": actor.ErrDeadLetter}
 		}))}

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -22,6 +21,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/actors/grain"
+	"railyard/internal/support/bubble"
 )
 
 // roster is a provider whose members leave and return. Only the test's goroutine uses it.
@@ -53,7 +53,7 @@ func TestRollingRestartUnderGrainCalls(t *testing.T) {
 	for _, leaving := range []string{"removed first", "cluster shut down first", "removed later"} {
 		for _, work := range []time.Duration{10 * time.Millisecond, 400 * time.Millisecond} {
 			t.Run(fmt.Sprint(leaving, "/", work), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { rollingRestart(t, leaving, work) })
+				bubble.Test(t, func(t *testing.T) { rollingRestart(t, leaving, work) })
 			})
 		}
 	}

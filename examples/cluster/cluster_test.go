@@ -31,6 +31,7 @@ var told = []string{
 // TestStory runs the program as a user would. A member that a busy machine keeps from answering protoactor's
 // provider within 2 s is never taken back by protoactor: then the story cannot go on, and is told again.
 func TestStory(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Release)
 	const tries = 3
 	program := testenv.Program(t)
 	var out []byte

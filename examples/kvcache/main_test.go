@@ -85,6 +85,7 @@ func (p *process) stop(zero string) {
 
 // Each round silences a rail of the decode worker, kills a prefill worker, and then restarts all workers in turn.
 func TestOnRealProcesses(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	free, err := ports.Free(4)
 	require.NoError(t, err)
 	cable, err := faultproxy.Listen(faultproxy.Config{Address: "127.0.0.1:0", Target: free[3].String()})

@@ -20,6 +20,7 @@ import (
 	"railyard/examples/replicator/node"
 	"railyard/examples/replicator/replica"
 	"railyard/internal/support/ports"
+	"railyard/internal/support/testenv"
 )
 
 // site runs up to four nodes in this process. The first three are the founders.
@@ -31,7 +32,7 @@ type site struct {
 }
 
 func newSite(t *testing.T) *site {
-	s := &site{t: t, dir: t.TempDir()}
+	s := &site{t: t, dir: testenv.MemoryDir(t)}
 	free, err := ports.Free(len(s.nodes))
 	require.NoError(t, err)
 	for i, address := range free {
@@ -120,7 +121,7 @@ func (s *site) spoil(i int) {
 }
 
 func TestCommands(t *testing.T) {
-	t.Parallel()
+	testenv.ParallelUnlessRaced(t)
 	s := newSite(t)
 	require.Equal(t, control.Failed, s.result(0, 1, "handover").Outcome)
 	s.start(0, node.Config{Size: 1 << 20, New: true})
@@ -160,7 +161,8 @@ func TestCommands(t *testing.T) {
 }
 
 func TestImportBesideAnExclusiveHolder(t *testing.T) {
-	t.Parallel()
+	testenv.SkipBelow(t, testenv.Merge)
+	testenv.ParallelUnlessRaced(t)
 	s := newSite(t)
 	socket := "unix:" + filepath.Join(s.dir, "nbd")
 	for i, nbd := range [][]string{{socket}, nil, nil} {
@@ -212,7 +214,8 @@ func TestCommandsExpandTheHomeDirectory(t *testing.T) {
 }
 
 func TestRestoreFromBackup(t *testing.T) {
-	t.Parallel()
+	testenv.SkipBelow(t, testenv.Merge)
+	testenv.ParallelUnlessRaced(t)
 	s := newSite(t)
 	for i := range 3 {
 		s.start(i, node.Config{Size: 1 << 20, New: true})

@@ -160,7 +160,9 @@ func TestKeepAlive(t *testing.T) {
 		longest = max(longest, ago)
 		return longest > 700*time.Millisecond && ago < longest/2
 	}, patience, 10*time.Millisecond, "nothing was sent, and it has acknowledged something")
-	assert.Less(t, longest, 3*time.Second)
+	if testenv.AtLeast(t, testenv.Release) {
+		assert.Less(t, longest, 3*time.Second)
+	}
 	c.Close()
 	assert.False(t, c.KeepAlive(time.Second), "it is over")
 }

@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 // ends gives one end of a pipe, which counts how often it is closed.
@@ -69,7 +71,9 @@ func TestARefusalEndsTheCallsAtOnce(t *testing.T) {
 	})
 	require.ErrorIs(t, err, refused)
 	assert.EqualValues(t, 1, calls.Load())
-	assert.Less(t, time.Since(from), 5*time.Second)
+	if testenv.AtLeast(t, testenv.Release) {
+		assert.Less(t, time.Since(from), 5*time.Second)
+	}
 }
 
 func TestCallsEndWithTheirContext(t *testing.T) {

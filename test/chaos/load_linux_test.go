@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/internal/support/leaks"
+	"railyard/internal/support/testenv"
 	"railyard/test/internal/nodeproc"
 )
 
@@ -21,6 +22,7 @@ func TestMain(m *testing.M) {
 
 // TestSmall checks the counts and the memory. It leaves the times to the program, which needs an idle machine.
 func TestSmall(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	ctx, done := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer done()
 	f, err := flood(ctx, small)
@@ -59,6 +61,7 @@ func TestSmall(t *testing.T) {
 }
 
 func TestDeparturesLeaveNothingBehind(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2)) // the runtime's caches grow with each CPU, and count as heap
 	ctx, done := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer done()
@@ -75,6 +78,7 @@ func TestDeparturesLeaveNothingBehind(t *testing.T) {
 
 // The limit on goroutines says nothing about so small a mesh.
 func TestAMeshFormsOnASlowCPU(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	m, err := mesh(t.Context(), small)
 	require.NoError(t, err)
 	require.True(t, m.complete(), "%+v", m)

@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
+
+	"railyard/internal/support/testenv"
 )
 
 // rootless is why there can be no lab here; nil: there can.
@@ -32,6 +34,7 @@ func TestMain(m *testing.M) {
 // laboratory makes a lab for one test.
 func laboratory(t *testing.T, o Options) *Lab {
 	t.Helper()
+	testenv.SkipBelow(t, testenv.Release) // before each merge, .ci/run lab selects it
 	if rootless != nil {
 		t.Skip(rootless)
 	}

@@ -13,6 +13,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/raced"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"
@@ -75,6 +76,7 @@ func TestStandbyTakesOverAndHandsBack(t *testing.T) {
 
 // An opener that knows no roles keeps dialing a standby, and is refused. With so short a backoff, a dial is in progress at the cut.
 func TestStandbyTakesOverRightAfterARefusedDial(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for seed := range uint64(5) {
 		virtual(t, fmt.Sprint(seed), func(t *testing.T) {
 			policy, err := supervision.Default(supervision.DefaultConfig{Base: time.Millisecond, ReachableMax: time.Millisecond},

@@ -6,11 +6,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/endpoint/session"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
 // The checks of outcomes prove something only if sessions end in every way with data in the network, and some of it arrives later.
 func TestSessionsEndInEveryWayWithDataInFlight(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	for profile, verbs := range map[string]bool{"endings": false, "verbs-endings": true} {
 		missing := map[error]bool{errShutdown: true, errGaveUp: true, errPeerLeft: true, errOutage: true, errRestarted: true,

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 // plant puts a bug into a world: it breaks when there were n faults of a kind.
@@ -47,6 +49,7 @@ func shrinkerOf(f *found, prepare func(*World)) *shrinker {
 }
 
 func TestThePrefixOfFaultsIsTheShortest(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	bug := plant(FaultReset, 3)
 	f := planted(t, bug)
@@ -73,6 +76,7 @@ func TestThePrefixOfFaultsIsTheShortest(t *testing.T) {
 }
 
 func TestAFailureShrinksToWhatItNeeds(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	bug := plant(FaultReset, 3)
 	f := planted(t, bug)

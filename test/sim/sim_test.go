@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 // pressures is the profiles in a fixed order; the plain one counts most.
@@ -44,6 +46,7 @@ func holds(t *testing.T, recipes []recipe) *tally {
 
 // TestSeeds plays a fixed set of worlds: whatever breaks, all promises hold.
 func TestSeeds(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	var recipes []recipe
 	for seed := uint64(1); seed <= testSeeds; seed++ {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -13,7 +12,8 @@ import (
 
 	"railyard/actors"
 	"railyard/examples/replicator/replica"
-	_ "railyard/internal/support/bubble" // for smaller actor systems
+	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rail/railtest"
 )
@@ -46,7 +46,7 @@ func three(t *testing.T) (seats []*voter, members []replica.Name) {
 	network := railtest.NewNetwork()
 	for _, name := range []string{"a", "b", "c"} {
 		node := host(t, network, name)
-		seats = append(seats, &voter{node: node, dir: filepath.Join(t.TempDir(), "council")})
+		seats = append(seats, &voter{node: node, dir: filepath.Join(testenv.MemoryDir(t), "council")})
 		members = append(members, replica.Name(node.Address()))
 	}
 	for _, s := range seats {
@@ -96,7 +96,7 @@ func leader(t *testing.T, seats []*voter) (int, *voter) {
 
 // TestCouncil: three members over two rails each agree; one that leads goes, the others go on; it comes back and knows.
 func TestCouncil(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		seats, members := three(t)
 		at, lead := leader(t, seats)
 		require.NoError(t, lead.council.Propose(replica.Command{Primary: members[at]}))

@@ -22,6 +22,8 @@ import (
 	"go.etcd.io/bbolt"
 
 	"railyard/examples/replicator/replica"
+	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 )
 
 const page = 4096
@@ -90,7 +92,7 @@ func flipBit(file []byte, n int) []byte {
 
 // With any page zeroed, or a bit of its header flipped, a member starts. It has its whole log, or abstains and names the file.
 func TestStartWithDamagedPage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		cfg := alone(t)
 		sound, want := soundLog(t, cfg, 20)
 		cfg.Managed = true
@@ -138,7 +140,7 @@ func newerMeta(file []byte) int {
 
 // The older meta page is not in use, so its loss costs nothing, and the next start repairs it. Each start commits, so the pages take turns.
 func TestOneMetaPageLost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		cfg := alone(t)
 		file, want := soundLog(t, cfg, 2)
 		path := filepath.Join(cfg.Dir, dbFile)
@@ -179,8 +181,9 @@ func inspect(t *testing.T, path string) *content {
 // A flipped bit is found, or changes nothing that Raft reads. The sweep has each bit at the start of a page, where the tables are, and a
 // sample of the others. RAILYARD_FULL=1 has all but the padding.
 func TestFlippedBits(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, epochs := range []uint64{0, 20} { // with the log inside the root page, and as a tree
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			sound, want := soundLog(t, alone(t), epochs)
 			path := filepath.Join(t.TempDir(), dbFile)
 			require.NoError(t, os.WriteFile(path, sound, 0o600))
@@ -213,7 +216,7 @@ func TestFlippedBits(t *testing.T) {
 
 // A page that a disk has written to the wrong place is well formed.
 func TestMisplacedPages(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		sound, want := soundLog(t, alone(t), 20)
 		path, pages := filepath.Join(t.TempDir(), dbFile), len(sound)/page
 		for n := range pages * pages {
@@ -261,7 +264,7 @@ func TestSoundFilesPass(t *testing.T) {
 
 // Earlier releases use raft-boltdb as it is. They must read what this one writes, and what they write must get its checksums.
 func TestRollBackAndUpgrade(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		cfg := alone(t)
 		_, want := soundLog(t, cfg, 3)
 		path := filepath.Join(cfg.Dir, dbFile)
@@ -358,7 +361,7 @@ func TestDamageWhileRunning(t *testing.T) {
 	for what, harm := range harms {
 		for role, offset := range map[string]int{"leader": 0, "follower": 1} {
 			t.Run(what+" of a "+role, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) { damageWhileRunning(t, offset, harm) })
+				bubble.Test(t, func(t *testing.T) { damageWhileRunning(t, offset, harm) })
 			})
 		}
 	}

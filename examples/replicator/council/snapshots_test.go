@@ -5,13 +5,13 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"github.com/stretchr/testify/require"
 
 	"railyard/examples/replicator/replica"
+	"railyard/internal/support/bubble"
 )
 
 // withSnapshot returns the Config of a stopped member at epoch 6, and the directory of its snapshot of epoch 5.
@@ -65,7 +65,7 @@ func TestFailureElsewhereLeavesTheLog(t *testing.T) {
 		"missing snapshot":    {".", nil, "snapshot that is missing"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				cfg, snapshot := withSnapshot(t)
 				deleteEntries(t, cfg, 1, 4)
 				path, away := filepath.Join(snapshot, c.path), filepath.Join(t.TempDir(), "away")
@@ -93,7 +93,7 @@ func TestFailureElsewhereLeavesTheLog(t *testing.T) {
 
 // Whichever open fails for want of a descriptor, the log stays.
 func TestShortageOfDescriptorsLeavesTheLog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		cfg, _ := withSnapshot(t)
 		deleteEntries(t, cfg, 1, 4)
 		var usual syscall.Rlimit
@@ -113,7 +113,7 @@ func TestShortageOfDescriptorsLeavesTheLog(t *testing.T) {
 }
 
 func TestReadErrorIsNoDamage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		cfg, _ := withSnapshot(t)
 		file, err := os.OpenFile(filepath.Join(cfg.Dir, dbFile), os.O_WRONLY, 0)
 		require.NoError(t, err)
@@ -126,7 +126,7 @@ func TestReadErrorIsNoDamage(t *testing.T) {
 
 // Raft leaves such a gap in the log of a member that it sends a snapshot.
 func TestGapThatASnapshotCovers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		cfg, _ := withSnapshot(t)
 		deleteEntries(t, cfg, 3, 5)
 		startsWhole(t, cfg)
@@ -135,7 +135,7 @@ func TestGapThatASnapshotCovers(t *testing.T) {
 
 func TestGarbledSnapshot(t *testing.T) {
 	for _, name := range []string{"meta.json", "state.bin"} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			cfg, snapshot := withSnapshot(t)
 			require.NoError(t, os.WriteFile(filepath.Join(snapshot, name), []byte("rot"), 0o600))
 			startsWhole(t, cfg)

@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -15,6 +14,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"railyard/examples/replicator/replica"
+	"railyard/internal/support/bubble"
 	"railyard/rail/railtest"
 )
 
@@ -26,7 +26,7 @@ func alone(t *testing.T) Config {
 
 // Wherever council.db is cut, the member starts, and either has its whole log or abstains. A cut within its pages is always noticed.
 func TestTruncatedLog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		cfg := alone(t)
 		c, err := Start(cfg)
 		require.NoError(t, err)
@@ -71,7 +71,7 @@ func usedBytes(t *testing.T, path string) (n int) {
 }
 
 func TestNewerFormatIsRefused(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		cfg := alone(t)
 		c, err := Start(cfg)
 		require.NoError(t, err)
@@ -102,7 +102,7 @@ func TestFullDiskSpendsTheReserve(t *testing.T) {
 }
 
 func TestNoVoteWithoutALog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		cfg := alone(t)
 		cfg.Managed = true
 		c, err := Start(cfg)

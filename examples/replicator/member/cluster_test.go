@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -24,7 +23,8 @@ import (
 	"railyard/examples/replicator/nbd"
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
-	_ "railyard/internal/support/bubble" // for smaller actor systems
+	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rail/railtest"
 )
@@ -58,7 +58,7 @@ func forced(c *Config)   { c.ForceSurvivor = true }
 // virtually runs a test in virtual time, beside the others.
 func virtually(t *testing.T, test func(*testing.T)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(limit) }) // protoactor's throttle for dead letters ends by itself
 		test(t)
 	})
@@ -70,7 +70,7 @@ func newCluster(t *testing.T) *cluster {
 	c, network := &cluster{t: t, ctx: ctx}, railtest.NewNetwork()
 	names := []replica.Name{"a:1", "b:1", "c:1", "x:1", "y:1", "z:1"}
 	for _, name := range names {
-		h := &host{t: t, network: network, name: name, dir: filepath.Join(t.TempDir(), "data")}
+		h := &host{t: t, network: network, name: name, dir: filepath.Join(testenv.MemoryDir(t), "data")}
 		h.peers = slices.DeleteFunc(slices.Clone(names[:3]), func(peer replica.Name) bool { return peer == name })
 		t.Cleanup(h.stop)
 		c.hosts = append(c.hosts, h)

@@ -17,6 +17,7 @@ import (
 	"railyard/examples/replicator/nbd"
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
+	"railyard/internal/support/testenv"
 )
 
 // faultyDisk passes each operation to a fault first. Its files cannot be resized.
@@ -104,6 +105,7 @@ func (h *host) fail(operation string, err error) (repair func()) {
 }
 
 func TestPrimaryWithAFailedDiskStepsAsideAndRejoins(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	for name, fault := range map[string]struct {
 		operation string

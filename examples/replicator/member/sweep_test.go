@@ -15,10 +15,12 @@ import (
 
 	"railyard/examples/replicator/nbd"
 	"railyard/examples/replicator/store"
+	"railyard/internal/support/testenv"
 )
 
 // One disk fails each operation of a kind, after a delay. The long form sweeps that from 0 to beyond DiskTimeout, and -v logs the pauses.
 func TestSlowlyFailingDiskGivesNoError(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	delays := []int{10}
 	if os.Getenv("RAILYARD_FULL") != "" {
@@ -64,6 +66,7 @@ func failSlowly(t *testing.T, atPrimary bool, operation string, delay time.Durat
 }
 
 func TestRepairThatDoesNotHoldIsAFailedDisk(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Plain)
 	virtually(t, func(t *testing.T) {
 		c, p, _, _ := newVolume(t)
 		looks := int64(0)

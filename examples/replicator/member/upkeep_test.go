@@ -16,6 +16,7 @@ import (
 	"railyard/examples/replicator/nbd"
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
+	"railyard/internal/support/testenv"
 	"railyard/rail/railtest"
 )
 
@@ -121,6 +122,7 @@ func TestSectorsThatHealAreNoFailureInUpkeep(t *testing.T) {
 }
 
 func TestDeadSectorsAreServedFromTheOnlyOtherCopy(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Plain)
 	g, p, _, b := filledVolume(t)
 	b.wipe()
 	p.spoil(false, everyExtent()...)
@@ -144,6 +146,7 @@ func TestNeighborOfABadSectorIsTheLastCopy(t *testing.T) {
 }
 
 func TestWriteWaitsForFewReadsOfAVerification(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Plain)
 	t.Parallel()
 	for _, atPrimary := range []bool{false, true} {
 		t.Run(fmt.Sprint("at the primary: ", atPrimary), func(t *testing.T) {

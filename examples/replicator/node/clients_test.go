@@ -13,10 +13,11 @@ import (
 
 	"railyard/examples/replicator/client"
 	"railyard/examples/replicator/internal/control"
+	"railyard/internal/support/testenv"
 )
 
 func TestExclusiveWriter(t *testing.T) {
-	t.Parallel()
+	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t, func(c *Config) { c.Exclusive = true })
 	p := x.primary(3)
 	a, b := (p+1)%3, (p+2)%3
@@ -70,7 +71,7 @@ func TestExclusiveWriter(t *testing.T) {
 
 // The newcomer's wait outlasts the proof that the holder is alive, and a change of primary.
 func TestNewcomerWaitsForAnIdleHolder(t *testing.T) {
-	t.Parallel()
+	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t, func(c *Config) { c.Exclusive = true })
 	p := x.primary(3)
 	a := (p + 1) % 3
@@ -97,10 +98,11 @@ func TestNewcomerWaitsForAnIdleHolder(t *testing.T) {
 
 // TestEvictedClientStaysConnected: were it disconnected, it would reconnect and overwrite the repair.
 func TestEvictedClientStaysConnected(t *testing.T) {
-	t.Parallel()
+	testenv.SkipBelow(t, testenv.Plain)
+	testenv.ParallelUnlessRaced(t)
 	for name, option := range map[string]func(*Config){"default": func(*Config) {}, "multi-conn": func(c *Config) { c.MultiConn = true }} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+			testenv.ParallelUnlessRaced(t)
 			x := newTrio(t, option)
 			p := x.primary(3)
 			a, b := (p+1)%3, (p+2)%3
@@ -134,7 +136,8 @@ func (x *trio) metrics(i int) string {
 }
 
 func TestMissingCopyAndFailedDiskShowInMetrics(t *testing.T) {
-	t.Parallel()
+	testenv.SkipBelow(t, testenv.Plain)
+	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t)
 	p := x.primary(3)
 	failing, other := (p+1)%3, (p+2)%3

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 // joinPeers makes one peer of the other two nodes' names.
@@ -24,7 +26,8 @@ func (x *trio) refused(i int) error {
 }
 
 func TestPeersWithoutBracketsCreateNoVolume(t *testing.T) {
-	t.Parallel()
+	testenv.SkipBelow(t, testenv.Plain)
+	testenv.ParallelUnlessRaced(t)
 	x := configureTrio(t)
 	right := [][]string{x.configs[0].Peers, x.configs[1].Peers}
 	x.joinPeers(0)
@@ -56,7 +59,8 @@ func TestPeersWithoutBracketsCreateNoVolume(t *testing.T) {
 }
 
 func TestPeerWithTwoNICs(t *testing.T) {
-	t.Parallel()
+	testenv.SkipBelow(t, testenv.Plain)
+	testenv.ParallelUnlessRaced(t)
 	x := configureTrio(t)
 	for i := range 2 {
 		x.configs[i].Peers = []string{strings.Join(x.configs[1-i].Rails, ",")}
@@ -91,7 +95,7 @@ func TestDataInTheHomeDirectory(t *testing.T) {
 }
 
 func TestUnreadableAddressCacheIsKept(t *testing.T) {
-	t.Parallel()
+	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t)
 	x.primary(3)
 	x.close(0)

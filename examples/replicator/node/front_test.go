@@ -21,6 +21,7 @@ import (
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
 	"railyard/internal/support/ports"
+	"railyard/internal/support/testenv"
 )
 
 func (x *trio) dial(i int) net.Conn {
@@ -39,7 +40,8 @@ func (x *trio) connect(i int) *client.Client {
 }
 
 func TestConnectionAndFenceOutliveThePrimary(t *testing.T) {
-	t.Parallel()
+	testenv.SkipBelow(t, testenv.Plain)
+	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t)
 	p := x.primary(3)
 	older, newer := x.connect((p+1)%3), x.connect((p+2)%3)
@@ -63,7 +65,7 @@ func TestConnectionAndFenceOutliveThePrimary(t *testing.T) {
 }
 
 func TestWritesBeforeADisconnectAreAnswered(t *testing.T) {
-	t.Parallel()
+	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t)
 	p := x.primary(3)
 	conn, data := x.dial((p+1)%3), random(1, 200*512)
@@ -88,7 +90,8 @@ func TestWritesBeforeADisconnectAreAnswered(t *testing.T) {
 }
 
 func TestStoppingNodeAnswersWithTheShutdownError(t *testing.T) {
-	t.Parallel()
+	testenv.SkipBelow(t, testenv.Plain)
+	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t)
 	p := x.primary(3)
 	a := (p + 1) % 3
@@ -163,7 +166,7 @@ func TestDataDirectory(t *testing.T) {
 }
 
 func TestRemovedNodeDisconnectsItsClients(t *testing.T) {
-	t.Parallel()
+	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t)
 	p := x.primary(3)
 	leaving := (p + 1) % 3

@@ -14,6 +14,7 @@ import (
 	"railyard/examples/replicator/internal/clients"
 	"railyard/examples/replicator/internal/control"
 	"railyard/internal/support/ports"
+	"railyard/internal/support/testenv"
 )
 
 // newExclusiveTrio returns nodes whose second NBD address is one of TCP.
@@ -92,7 +93,8 @@ func (x *trio) depart(d departure) bool {
 }
 
 func TestNewcomerThatHasLeftWritesNothing(t *testing.T) {
-	t.Parallel()
+	testenv.SkipBelow(t, testenv.Release)
+	testenv.ParallelUnlessRaced(t)
 	const unix, tcp, attempts = 0, 1, 3
 	x := newExclusiveTrio(t)
 	for _, d := range []departure{
@@ -110,7 +112,8 @@ func TestNewcomerThatHasLeftWritesNothing(t *testing.T) {
 }
 
 func TestMigrationAtADeepQueue(t *testing.T) {
-	t.Parallel()
+	testenv.SkipBelow(t, testenv.Plain)
+	testenv.ParallelUnlessRaced(t)
 	x := newExclusiveTrio(t)
 	for node := range 2 {
 		p := x.primary(3)

@@ -23,6 +23,7 @@ import (
 	"railyard/examples/replicator/replica"
 	"railyard/internal/support/leaks"
 	"railyard/internal/support/ports"
+	"railyard/internal/support/testenv"
 )
 
 // limit is how long anything may take on a machine that has other things to do.
@@ -50,7 +51,7 @@ func newTrio(t testing.TB, options ...func(*Config)) *trio {
 func configureTrio(t testing.TB, options ...func(*Config)) *trio {
 	t.Helper()
 	x := &trio{t: t, nodes: make([]*Node, 3)}
-	dir := t.TempDir()
+	dir := testenv.MemoryDir(t)
 	free, err := ports.Free(6)
 	require.NoError(t, err)
 	for i := range 3 {
@@ -146,7 +147,7 @@ func random(seed uint64, n int) []byte {
 // TestVolume: clients at every node; the primary ends, and is filled anew when it is back with an empty disk. In the end the copies are
 // equal.
 func TestVolume(t *testing.T) {
-	t.Parallel()
+	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t)
 	x.primary(3)
 	large, small := random(1, 3<<20), random(2, 512)

@@ -9,9 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/internal/support/mutation"
+	"railyard/internal/support/testenv"
 )
 
 func TestSeeds(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	sum, failed := playAll(1, 100, func() bool { return false })
 	if failed != nil {
 		t.Fatalf("seed %d: %s", failed.seed, failed.text)

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/examples/replicator/replica"
+	"railyard/internal/support/testenv"
 )
 
 // play lets the power fail a number of times, at a member or at all of them at once, while a client writes; after each time all that was
@@ -66,6 +67,7 @@ func TestMembersLosePower(t *testing.T) {
 
 // TestMembersLosePowerIsNoticed: at level B, which does not wait for disks, the same test finds acknowledged writes that are lost.
 func TestMembersLosePowerIsNoticed(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Plain)
 	wrong := ""
 	for seed := uint64(1); seed < 50 && wrong == ""; seed++ {
 		c := newCluster(seed, replica.LevelB)

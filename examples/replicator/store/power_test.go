@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 const (
@@ -176,6 +178,7 @@ func (w *world) compare(s *Store) {
 // TestPowerLoss: a store that loses power at any operation, again and again, has everything that it promised, and of what came later a
 // beginning, in order. RAILYARD_FULL=1 makes it a thousand seeds.
 func TestPowerLoss(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	seeds := uint64(100)
 	if os.Getenv("RAILYARD_FULL") != "" {
 		seeds = 1000

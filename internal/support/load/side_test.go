@@ -16,6 +16,7 @@ import (
 
 	"railyard/internal/support/clock"
 	"railyard/internal/support/leaks"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -225,6 +226,7 @@ func TestLoadRunsCleanOnACleanWorld(t *testing.T) {
 
 // Each zero that the demo promises can become something else.
 func TestLoadNoticesEachTrouble(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	forge := func(w *world, pair uint32, sequence uint64, from string) {
 		m := &Numbered{Pair: pair, Sequence: sequence}
 		m.Sum = sumOf(m)

@@ -8,6 +8,8 @@ import (
 	"os"
 	"strconv"
 	"testing"
+
+	"railyard/internal/support/raced"
 )
 
 // Seed returns the seed for a test's random choices: RAILYARD_SEED, or 1.
@@ -26,5 +28,13 @@ func SkipIfEmulated(t testing.TB, reason string) {
 	t.Helper()
 	if os.Getenv("RAILYARD_EMULATED") != "" {
 		t.Skip("under qemu-user: " + reason)
+	}
+}
+
+// ParallelUnlessRaced is t.Parallel for a test whose nodes hold leases in real time. The race detector takes five times the CPU time, so
+// that several such tests would make each other's leases expire, again and again.
+func ParallelUnlessRaced(t *testing.T) {
+	if !raced.On {
+		t.Parallel()
 	}
 }

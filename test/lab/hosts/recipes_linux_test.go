@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/support/testenv"
 	"railyard/test/lab/trial"
 )
 
@@ -79,6 +80,7 @@ func probing(script string) uint64 {
 
 // Each recipe has a script for every host, which ends by serving, and one for host 1, which checks the paths and sends data.
 func TestRecipesWorkAsWritten(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Release) // before each merge, .ci/run lab selects it
 	if rootless != nil {
 		t.Skip(rootless)
 	}

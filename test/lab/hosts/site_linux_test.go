@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
@@ -29,6 +30,7 @@ type host struct {
 const systemPath = "/usr/sbin:/sbin:/usr/bin:/bin"
 
 func newHost(t *testing.T) *host {
+	testenv.SkipBelow(t, testenv.Release) // before each merge, .ci/run lab selects it
 	if rootless != nil {
 		t.Skip(rootless)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/endpoint/session"
+	"railyard/internal/support/testenv"
 	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
 )
@@ -27,6 +28,7 @@ func TestMain(m *testing.M) {
 
 func needLab(t *testing.T) {
 	t.Helper()
+	testenv.SkipBelow(t, testenv.Release) // before each merge, .ci/run lab selects it
 	if rootless != nil {
 		t.Skip(rootless)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/support/testenv"
 	"railyard/test/lab"
 	"railyard/test/lab/trial"
 )
@@ -24,6 +25,7 @@ func TestMain(m *testing.M) {
 // TestNothingIsLostOnABusyMachine is the list, short. How soon a hole is noticed is the report's business: nobody knows what else
 // this machine does.
 func TestNothingIsLostOnABusyMachine(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Release)
 	if rootless != nil {
 		t.Skip(rootless)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/endpoint"
+	"railyard/internal/support/testenv"
 	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
 )
@@ -28,6 +29,7 @@ func TestMain(m *testing.M) {
 
 func needLab(t *testing.T) {
 	t.Helper()
+	testenv.SkipBelow(t, testenv.Release) // before each merge, .ci/run lab selects it
 	if rootless != nil {
 		t.Skip(rootless)
 	}

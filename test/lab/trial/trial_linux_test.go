@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"railyard/internal/support/leaks"
+	"railyard/internal/support/testenv"
 	"railyard/test/lab"
 )
 
@@ -49,6 +50,7 @@ func build(t *testing.T) Tool {
 
 func beside(t *testing.T) {
 	t.Helper()
+	testenv.SkipBelow(t, testenv.Release) // before each merge, .ci/run lab selects it
 	if rootless != nil {
 		t.Skip(rootless)
 	}
@@ -104,8 +106,10 @@ func TestNobodyNoticesACut(t *testing.T) {
 			assert.Zero(t, o.Result.Lost+o.Doubled, "puts that the target was not told of, or more than once")
 			assert.Positive(t, o.Verified)
 			assert.Zero(t, o.Ended, "endpoints given up")
-			assert.Less(t, o.Stall, 1500*time.Millisecond)
-			assert.NotEqual(t, lab.Never, o.Back, "the rail is used again")
+			if testenv.AtLeast(t, testenv.Release) { // both depend on the machine's speed
+				assert.Less(t, o.Stall, 1500*time.Millisecond)
+				assert.NotEqual(t, lab.Never, o.Back, "the rail is used again")
+			}
 			t.Logf("stall %v, full %v, back %v, longest put %v, lives lost %d, of them for nothing %d", o.Stall, o.Full, o.Back,
 				o.Longest(), o.Lives, o.False)
 			if t.Failed() {

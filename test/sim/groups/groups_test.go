@@ -4,9 +4,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"railyard/internal/support/testenv"
 )
 
 func TestSeeds(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for seed := range uint64(10) {
 		runSeed(t, seed+1, func(problem, trace string) { t.Errorf("seed %d: %s\n%s", seed+1, problem, trace) })
 	}
@@ -14,6 +17,7 @@ func TestSeeds(t *testing.T) {
 
 // In virtual time the load of the machine does not matter.
 func TestSpeed(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	l := links{32 << 20, labRate / 2, labRoundTrip}
 	one := l.oneGet(t)
 	for _, c := range speedChecks {

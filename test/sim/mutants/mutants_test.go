@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/internal/support/mutation"
+	"railyard/internal/support/testenv"
 )
 
 // everything has the tests hunt the whole list, which takes minutes; without it they try one mutant.
@@ -50,6 +51,7 @@ func TestEachRuleHasAMutant(t *testing.T) {
 }
 
 func TestSimulatorCatchesMutants(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Release)
 	r := mutation.Runner{Only: "cancel-decided-by-initiator", Seeds: 400, Timeout: 10 * time.Minute, Inconclusive: inconclusive}
 	if os.Getenv(everything) != "" {
 		r.Only = ""

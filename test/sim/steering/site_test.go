@@ -32,7 +32,7 @@ func behind(first steergen.Rail, rails []steergen.Rail) []steergen.Rail {
 }
 
 func siteOf(t *testing.T, rails []steergen.Rail, poll time.Duration, loads ...steergen.Load) steergen.Site {
-	skipIfRaced(t)
+	skipIfTooSlow(t)
 	return steergen.Site{Seed: 1, Name: "test", Rails: rails, Loads: loads, Poll: poll, Idle: 2 * time.Second, Cut: -1}
 }
 
@@ -50,7 +50,7 @@ func meetsFloors(t *testing.T, s steergen.Site) verdict {
 }
 
 func TestGeneratedSites(t *testing.T) {
-	skipIfRaced(t)
+	skipIfTooSlow(t)
 	for seed := range *testSeeds {
 		meetsFloors(t, steergen.NewSite(seed+1))
 	}
@@ -59,7 +59,7 @@ func TestGeneratedSites(t *testing.T) {
 // In a rack, each direction fills its links although the peer that uses both has only a share of one. Behind lines, the slow direction
 // does not set the rate of the fast one.
 func TestBulkBothWaysGetsWhatTCPGets(t *testing.T) {
-	skipIfRaced(t)
+	skipIfTooSlow(t)
 	for _, seed := range []uint64{4, 11, 12, 23} {
 		meetsFloors(t, steergen.NewSharedSite(seed))
 	}
@@ -67,13 +67,13 @@ func TestBulkBothWaysGetsWhatTCPGets(t *testing.T) {
 
 // The Acks of an upload wait behind a fan-out. If that made it pause, its bursts would overflow the switch's queue.
 func TestAnUploadThroughAShallowQueueKeepsItsRateBesideAFanOut(t *testing.T) {
-	skipIfRaced(t)
+	skipIfTooSlow(t)
 	meetsFloors(t, steergen.NewSharedSite(50046))
 }
 
 // Without the feature, a round trip includes the queue on the way back, and the upload slows down for it.
 func TestTheCheckerNoticesMissingClocks(t *testing.T) {
-	skipIfRaced(t)
+	skipIfTooSlow(t)
 	defer func(all feature.Set) { features = all }(features)
 	features &^= feature.Clocks
 	assert.Contains(t, judgeSite(steergen.NewSharedSite(50046), false)[0].missed, onTCP)
@@ -87,7 +87,7 @@ func TestGetsBesideOpposingLoadGetWhatTCPGets(t *testing.T) {
 
 // The peer's calls have limited the socket's unsent bytes for the rate of a trickle, before the bulk begins.
 func TestBulkOutgrowsTheLimitOnUnsentBytes(t *testing.T) {
-	skipIfRaced(t)
+	skipIfTooSlow(t)
 	for _, seed := range []uint64{61, 84} {
 		meetsFloors(t, steergen.NewSite(seed))
 	}
@@ -95,14 +95,14 @@ func TestBulkOutgrowsTheLimitOnUnsentBytes(t *testing.T) {
 
 // Three peers share 14 Mbit/s, so each 16 KiB ahead of a request cost it 30 ms. Behind the flood's whole window it took 800 ms.
 func TestRequestsPassAFloodThatTheKernelHoldsBack(t *testing.T) {
-	skipIfRaced(t)
+	skipIfTooSlow(t)
 	s := steergen.NewSharedSite(50136)
 	assert.Less(t, playSite(s, siteWindow(s), false)[0].P99, 400*ms)
 }
 
 // Neither a request nor an Ack can interrupt a group of chunks. Groups of 4 ms would give these calls a p99 of 16 ms.
 func TestRequestsDoNotWaitForALongGroupOfChunks(t *testing.T) {
-	skipIfRaced(t)
+	skipIfTooSlow(t)
 	s := steergen.NewSharedSite(160286)
 	assert.Less(t, playSite(s, siteWindow(s), false)[0].P99, 6*ms)
 }
@@ -138,7 +138,7 @@ func TestQueuedOperationsLeaveARailThatTurnsOutSlow(t *testing.T) {
 
 // One of two equal rails shows a tenth of its rate in its first sample, and then gets no calls that would correct it.
 func TestALowFirstSampleIsCheckedByProbes(t *testing.T) {
-	skipIfRaced(t)
+	skipIfTooSlow(t)
 	meetsFloors(t, steergen.NewSite(7274))
 }
 

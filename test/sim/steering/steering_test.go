@@ -12,6 +12,7 @@ import (
 
 	"railyard/endpoint/session"
 	"railyard/internal/support/raced"
+	"railyard/internal/support/testenv"
 	"railyard/test/internal/steergen"
 )
 
@@ -26,14 +27,15 @@ func lan(mbits, loss float64) steergen.Rail {
 	return steergen.Rail{Rate: mbits * mbit, Queue: 128 << 10, Delay: 50 * time.Microsecond, Loss: loss}
 }
 
-func skipIfRaced(t *testing.T) {
+func skipIfTooSlow(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	if raced.On {
 		t.Skip("a world has one goroutine, and the detector makes it twenty times slower")
 	}
 }
 
 func scenario(t *testing.T, load string, senders int, rails ...steergen.Rail) steergen.Scenario {
-	skipIfRaced(t)
+	skipIfTooSlow(t)
 	return steergen.Scenario{Seed: 1, Load: load, Senders: senders, Rails: rails}
 }
 

@@ -15,7 +15,7 @@ import (
 
 // Both directions share a connection, so each retransmission timeout of the incast also stops the bulk that flows against it.
 func TestKnownWeaknessBulkAgainstAnIncastGetsHalfOfTCP(t *testing.T) {
-	skipIfRaced(t)
+	skipIfTooSlow(t)
 	v := judgeSite(steergen.NewSharedSite(310086), false)[0]
 	assert.InDelta(t, 0.5, slices.Min(v.ratios[onTCP]), 0.1, "%v", &v)
 }

@@ -6,10 +6,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 // Every counter must move, or the checkers would pass for lack of anything to check.
 func TestWorldsPassAndReachEveryCase(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	var sum totals
 	for seed := range uint64(24) {
 		w := newWorld(seed, nil, nil)

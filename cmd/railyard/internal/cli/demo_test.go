@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 // lines reads the objects of a run with --json: one for each cut, and the summary.
@@ -84,6 +86,7 @@ rejoin all
 // The checker can fail: each sabotage is really done to the traffic, and breaks the promise that it should.
 // A late write needs a put that ended one or two seconds before, so other tests must not take the CPU.
 func TestSabotageIsFound(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	path := writeScript(t, "wait 3s")
 	for kind, field := range map[string]string{
 		"drop": "lost", "double": "doubled", "reorder": "reordered", "late-write": "late_writes",

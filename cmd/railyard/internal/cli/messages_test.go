@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/actors"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/snapshot"
 )
@@ -31,6 +32,7 @@ func applicationNode(t *testing.T, secret []byte) string {
 }
 
 func TestAMismatchOfSecretsNamesTheFlagFirst(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	file := filepath.Join(t.TempDir(), "secret")
 	require.NoError(t, os.WriteFile(file, []byte("another key"), 0o600))
 	guarded, open := applicationNode(t, []byte("a key")), applicationNode(t, nil)

@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 // shared is a writer that can be read meanwhile.
@@ -107,6 +109,7 @@ func (v *visitor) command(command string, want int) string {
 
 // On the page a cable is cut and healed by hand, the load is changed, and Ctrl-C is how it ends well.
 func TestThePageCutsAndHeals(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()

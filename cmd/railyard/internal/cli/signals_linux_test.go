@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"os/signal"
 	"strconv"
 	"strings"
 	"syscall"
@@ -107,6 +108,9 @@ func TestSignalEndsBothProcesses(t *testing.T) {
 
 func TestSecondSignalEndsAtOnce(t *testing.T) {
 	t.Parallel()
+	if signal.Ignored(os.Interrupt) { // as in a shell's background job; the tool inherits that, unless this process has a handler
+		signal.Notify(make(chan os.Signal, 1), os.Interrupt)
+	}
 	r := startTool(t)
 	// Two that come before the first is taken are one to the system, so they go on until it has ended.
 	ended := make(chan struct{})

@@ -4,12 +4,12 @@ import (
 	"context"
 	"net"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"railyard/examples/replicator/replica"
+	"railyard/internal/support/bubble"
 )
 
 // slowConn delays each write by a round trip.
@@ -44,7 +44,7 @@ func TestSessionAttachesToASlowPrimary(t *testing.T) {
 		"late lease":       {lease: 3 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				r := newRig(t)
 				r.near.volume = slowLease{r.near.volume, c.lease}
 				dial := r.far.dial

@@ -18,6 +18,7 @@ import (
 	"railyard/examples/replicator/member"
 	"railyard/examples/replicator/nbd"
 	"railyard/examples/replicator/replica"
+	"railyard/internal/support/bubble"
 )
 
 // rig is a primary that records its writes, and a second node that reaches it over pipes.
@@ -112,7 +113,7 @@ func write(t *testing.T, s *Session, data string) <-chan error {
 }
 
 func TestReissueWaitsForTheBrokenStreamsWrite(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		s, release := open(t, r.far, false), make(chan struct{})
 		r.hold <- release
@@ -141,7 +142,7 @@ func TestWriteFromAPartitionedNode(t *testing.T) {
 		"shared: is fenced across a failover":   {shared: true, failover: true, newer: true, want: "new"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				r := newRig(t)
 				s := open(t, r.far, c.shared)
 				r.cut.Store(true)
