@@ -3,6 +3,7 @@ version: "2"
 
 run:
   timeout: 30m
+  allow-serial-runners: true # wait for another run, instead of failing
 
 linters:
   default: none
