@@ -6,6 +6,8 @@ import (
 	"errors"
 	"reflect"
 
+	"github.com/asynkron/protoactor-go/actor"
+
 	"railyard/actors"
 	"railyard/rail"
 	"railyard/rma"
@@ -58,7 +60,7 @@ func (n node) Expose(buf []byte) ([]byte, error) {
 	return region.Key().MarshalBinary()
 }
 
-func (n node) Operate(ctx context.Context, address string, key, data []byte, op program.Op) error {
+func (n node) Operate(ctx context.Context, address string, key, data []byte, op program.Op, notify *actor.PID) error {
 	var k rma.Key
 	if err := k.UnmarshalBinary(key); err != nil {
 		return err
@@ -66,6 +68,9 @@ func (n node) Operate(ctx context.Context, address string, key, data []byte, op 
 	e, err := n.Node.Connect(ctx, address)
 	if err != nil {
 		return err
+	}
+	if notify != nil {
+		return e.Put(ctx, k, 0, data, rma.Notify(notify, data[:world.AnnouncementSize]))
 	}
 	switch op {
 	case program.Flush:

@@ -48,6 +48,11 @@ type Message struct {
 	Receptions int
 	Damaged    bool
 
+	// Confirmed is when the writer of an upload took it for done, and Read when the target's actor read its memory. Misread is set if that
+	// held other bytes. The upload is the Parent of its announcement, and of the message that passes it on.
+	Confirmed, Read time.Duration
+	Misread         bool
+
 	// Failed is when its sender got an error or a report. Unknown is set if that leaves open whether it arrives, and Expired if it
 	// matches context.DeadlineExceeded.
 	Failed           time.Duration

@@ -22,7 +22,8 @@ type search struct {
 }
 
 // searchBefore returns the search that a message joins, given the longest pause that does not end one. A node looks while it has messages
-// for the receiver, and in the span session, in which it may still have had the old one.
+// for the receiver, and in the span session, in which it may still have had the old one. It keeps looking once the receiver's absence
+// has held up a sender (principle 1).
 func (r *run) searchBefore(m *history.Message, session span, longestPause time.Duration) search {
 	s, until := search{from: session.from}, session.to
 	for _, earlier := range r.byPair[pairOf(m)] {
@@ -35,6 +36,9 @@ func (r *run) searchBefore(m *history.Message, session span, longestPause time.D
 			s.from += pause
 		}
 		until = max(until, r.settled(earlier))
+		if plain(earlier) && r.sending(earlier).clip(span{session.from, never}).length() > prompt {
+			until = max(until, earlier.Offered+lookFor)
+		}
 	}
 	return s
 }
@@ -53,7 +57,7 @@ func (r *run) leastSearch(m *history.Message) search {
 }
 
 // away returns the time for which a message's sender can know that the receiver has no process. It begins anew after a long pause, which
-// is the accepted cost of a dead peer that has not been tried. The span is empty if the receiver stays.
+// is the accepted cost of a dead peer that the node has stopped looking for. The span is empty if the receiver stays.
 func (r *run) away(m *history.Message) span {
 	n := r.h.Nodes[m.To]
 	if n.Gone == 0 {

@@ -10,7 +10,7 @@ import (
 
 // checkCell checks what the healthy nodes of a cell may expect beside the troubled one.
 func (r *run) checkCell() {
-	for node := program.Bystander; node < len(r.Nodes); node++ {
+	for node := program.Bystander; program.IsVisitor(node); node++ {
 		r.checkVisitor(node)
 	}
 	r.checkGoodbye()
@@ -41,16 +41,20 @@ func gaps(h *history.History, node int) (spans []span) {
 	return spans
 }
 
-// checkNeighbor checks that the troubled node holds up a healthy client, subscriber or reader at most once, and only as long as it may.
+// checkNeighbor checks that each troubled node holds up a healthy client, subscriber or reader at most once, and only as long as it may.
 func (r *run) checkNeighbor() {
-	allowed := r.allowedStall()
+	allowed, turns := r.allowedStall(), time.Duration(len(r.Cell.TroubledNodes()))
+	usual := patience
+	if r.Cell.Shape == program.Rounds {
+		usual += program.RoundGap
+	}
 	for _, gap := range gaps(r.h, program.Neighbor) {
-		stall := gap.without(r.hubAbsence(program.Neighbor)) - patience
-		if stall > allowed {
+		stall := gap.without(r.hubAbsence(program.Neighbor)) - usual
+		if stall > turns*allowed {
 			r.report(Harms, "the neighbor got nothing from %v to %v", gap.from, gap.to)
 		}
-		if stall > 0 && allowed != never {
-			allowed = 0
+		for ; stall > 0 && turns > 0 && allowed != never; turns-- {
+			stall -= allowed
 		}
 	}
 }
@@ -59,16 +63,19 @@ func (r *run) checkNeighbor() {
 func (r *run) allowedStall() time.Duration {
 	c := r.Cell
 	slow := c.Trouble == program.Slow || c.Trouble == program.SlowLink
+	publishes := c.Shape == program.Publisher || c.Shape == program.Rounds
 	switch {
-	case c.Shape != program.Server && c.Shape != program.Publisher, c.Trouble == program.Healthy:
+	case c.Shape != program.Server && !publishes, c.Trouble == program.Healthy:
 		return 0
 	case c.Trouble == program.CutOff: // sentence 2
 		return r.outages(pair{program.Hub, program.Troubled})[0].length()
 	case slow && c.Shape == program.Server: // sentence 2: the requests share a mailbox, so each waits its turn
 		return never
+	case slow && c.Shape == program.Rounds: // sentence 2: a burst is more than there is room for
+		return never
 	case slow:
 		return 0
-	case c.Shape == program.Publisher, c.Trouble == program.Silent: // sentence 10, and the accepted cost of a publisher
+	case publishes, c.Trouble == program.Silent: // sentence 10, and the accepted cost of a publisher
 		return stuckAfter
 	case r.shutsDown(program.Troubled):
 		return 0
@@ -87,7 +94,7 @@ func (r *run) foundNoHub(node int) bool {
 func (r *run) warranted(node int, warning string) bool {
 	switch warning {
 	case "cannot connect to peer":
-		return node >= program.Newcomer && r.foundNoHub(node)
+		return node >= program.Newcomer && program.IsVisitor(node) && r.foundNoHub(node)
 	case "an actor is stuck or too slow for its messages": // "A message has waited for 10 s."
 		return slices.ContainsFunc(r.all, func(m *history.Message) bool {
 			return m.To == node && m.Arrived != 0 && m.Started-m.Arrived >= 10*time.Second
@@ -102,14 +109,15 @@ func (r *run) checkWarnings() {
 	for node, n := range r.h.Nodes {
 		failed, lost := false, false
 		for _, m := range r.all {
-			returned := m.From >= program.Bystander && (oneSided(m) || m.Op == program.Stream) // the caller has the error
+			returned := program.IsVisitor(m.From) && (oneSided(m) || m.Op == program.Stream) // the caller has the error
 			failed = failed || m.Failed != 0 && !returned && (m.From == node || m.To == node && n.Leaving != 0)
 			lost = lost || m.Failed != 0 && m.From == node && m.Op == program.Post
 		}
 		warnings := slices.DeleteFunc(slices.Clone(n.Warnings), func(w string) bool { return r.warranted(node, w) })
+		meetsTrouble := node == program.Hub || slices.Contains(r.Cell.TroubledNodes(), node)
 		cutOff := r.Cell.Blip && (node == program.Hub || node == program.Bystander)
 		switch {
-		case len(warnings) > 0 && !failed && !cutOff && (clean || node > program.Troubled):
+		case len(warnings) > 0 && !failed && !cutOff && (clean || !meetsTrouble):
 			r.report(Alarms, "node %d has lost nothing, and warns: %q", node, warnings)
 		case len(n.Warnings) == 0 && lost && n.Leaving == 0:
 			r.report(Conceals, "node %d has lost messages, and logs no warning", node)

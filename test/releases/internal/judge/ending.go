@@ -150,8 +150,8 @@ func (r *run) shutdownWork(node int) (finished time.Duration, events []time.Dura
 		if m.To == node && m.Call != history.None && m.Arrived != 0 && m.Arrived < n.Gone {
 			finished = max(finished, cmp.Or(m.Done, m.Arrived))
 		}
-		// Principle 3. A put can still reach the node during the round trips that tell its sender of the shutdown.
-		if m.To == node && oneSided(m) && m.Offered < n.Leaving+prompt && m.Completed < n.Gone+prompt {
+		// Principle 3. Only gets are finished. One can still reach the node during the round trips that tell its sender of the shutdown.
+		if m.To == node && m.Op == program.Get && m.Offered < n.Leaving+prompt && m.Completed < n.Gone+prompt {
 			finished = max(finished, m.Completed)
 		}
 		if awaited[m.To] || m.To == node {

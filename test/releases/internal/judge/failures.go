@@ -172,18 +172,26 @@ func (r *run) receiverLeft(m *history.Message) bool {
 	if m.Call != history.None && m.Op != program.Reply {
 		return !m.Unknown && m.Offered <= n.Leaving+r.roundTrips(pairOf(m))+instant || r.outlastedDrain(m)
 	}
+	if (m.Op == program.Post || m.Op == program.Send) && !m.Unknown { // whatever its size, an undelivered one waits for the next process
+		return false
+	}
 	return m.Offered <= n.Gone+prompt || m.Op == program.Reply && r.all[m.Call].Offered < n.Gone
 }
 
-// refusedInTime reports whether a put or get came too late for a process that shuts down, and was refused as principle 3 demands.
-// A get changes nothing there, so its outcome does not matter.
+// refusedInTime reports whether a process that shuts down has ended a put or get as principle 3 demands. A put must have a known outcome.
+// A get must have come too late; it changes nothing there, so its outcome does not matter.
 func (r *run) refusedInTime(m *history.Message) bool {
 	n, p := r.h.Nodes[m.To], pairOf(m)
+	if m.Offered >= cmp.Or(n.Back, never) {
+		return false
+	}
+	if m.Op == program.Put {
+		return !m.Unknown
+	}
 	ahead := func(other *history.Message) bool { // sentence 5: one rail is one queue
 		return other != m && other.Offered < m.Offered+instant && r.settled(other) > n.Leaving
 	}
-	late := m.Offered+r.roundTrips(p) >= n.Leaving || slices.ContainsFunc(r.byPair[p], ahead)
-	return late && m.Offered < cmp.Or(n.Back, never) && (m.Op == program.Get || !m.Unknown)
+	return m.Offered+r.roundTrips(p) >= n.Leaving || slices.ContainsFunc(r.byPair[p], ahead)
 }
 
 // outlastedDrain reports whether the program has a call's actor answer so late that the drain need not wait: "The wait ends sooner if

@@ -42,9 +42,9 @@ func measure(h *history.History, ignored []span) Figures {
 	for _, m := range h.Messages {
 		switch {
 		case m.From == program.Bystander && overlaps(ignored, span{m.Offered, m.Offered}):
-		case m.From >= program.Bystander && m.Op != program.Put && m.Failed != 0 && m.Failed < cmp.Or(h.Nodes[m.From].Leaving, never):
+		case program.IsVisitor(m.From) && m.Op != program.Put && m.Failed != 0 && m.Failed < cmp.Or(h.Nodes[m.From].Leaving, never):
 			f.Unanswered++
-		case max(m.From, m.To) >= program.Bystander:
+		case program.IsVisitor(m.From) || program.IsVisitor(m.To):
 		case m.Failed != 0:
 			f.Failed++
 		case m.Done != 0:

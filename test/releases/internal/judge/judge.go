@@ -15,9 +15,11 @@
 //
 // Four principles settle what those sentences leave open:
 //
-//  1. A node gives up on a peer only on fresh evidence. After a pause of more than OutageLimit, a peer counts as new (absence.go).
+//  1. A node gives up on a peer only on fresh evidence. After a pause of more than OutageLimit, a peer counts as new, unless it has held
+//     up a sender: the node then keeps looking for it (absence.go).
 //  2. Whoever waits is not stuck, and a leaving process whose flush makes progress is not away (credit.go, visitors.go).
-//  3. Shutdown finishes the puts and gets that have reached it, and refuses later ones with a known outcome (failures.go).
+//  3. A node confirms only what its application can still use (uploads.go). Shutdown finishes the gets that have reached it. It cancels or
+//     refuses puts with a known outcome (failures.go).
 //  4. No call outlives Shutdown, and an error matches DeadlineExceeded only if the caller's context has ended (ending.go, failures.go).
 //
 // Each exemption names the sentence, the principle or the accepted cost that allows it, or quotes
@@ -56,7 +58,8 @@ const (
 	Withholds Fault = "withholds" // a healthy peer's goodbye waits for another peer
 	Harms     Fault = "harms"     // a healthy peer is held up, or its call fails
 	Alarms    Fault = "alarms"    // a node warns although nothing went wrong
-	CutsOff   Fault = "cuts-off"  // Shutdown does not finish a put or get that has begun, or leaves its outcome unknown
+	CutsOff   Fault = "cuts-off"  // Shutdown does not finish a get or its own put, or leaves a put's outcome unknown
+	Deceives  Fault = "deceives"  // an upload succeeds, but the application does not get to use its bytes
 	Outlives  Fault = "outlives"  // a call has not returned although its node has shut down
 	Misleads  Fault = "misleads"  // an error matches DeadlineExceeded although no deadline has passed
 	Remembers Fault = "remembers" // a cell with a past has another result than without
@@ -83,6 +86,8 @@ const (
 	patience = 3 * time.Second
 	// redial is how long the rails may take to return after an outage or a restart.
 	redial = 6 * time.Second
+	// lookFor is how long after its last send a node keeps looking for a peer that has held up a sender.
+	lookFor = time.Hour
 	// never is later than every event.
 	never = 24 * time.Hour
 )
@@ -103,6 +108,7 @@ type run struct {
 func Contract(p *program.Program, h *history.History, partner string) ([]Finding, Tally) {
 	r := &run{Program: p, h: h, partner: partner, index: newIndex(h), waitsAt: make(map[int][]span)}
 	r.checkDelivery()
+	r.checkUploads()
 	r.checkFailures()
 	r.checkErrors()
 	r.checkProgress()

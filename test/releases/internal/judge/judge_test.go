@@ -111,6 +111,18 @@ func (s sample) put(offered, failed time.Duration, unknown bool) {
 	m.Op, m.Actor, m.Offered, m.Returned, m.Unknown = program.Put, "", offered, 0, unknown
 }
 
+// upload makes the second message an upload that its writer takes for done.
+func (s sample) upload(how program.Announcement, passedOn bool) {
+	s.Flows[0].Announce = how
+	m := s.second()
+	m.Op, m.Actor, m.Returned, m.Completed, m.Confirmed = program.Put, "", 0, m.Done, m.Done
+	if passedOn {
+		m.Read = m.Done
+		next := s.add(m.Read)
+		next.From, next.To, next.Parent = 0, 2, 1
+	}
+}
+
 // sendAgain adds a send that fails.
 func (s sample) sendAgain(offered, failed time.Duration) {
 	m := s.add(offered)
@@ -239,13 +251,28 @@ func TestEachBreachIsFoundAndEachCauseIsAllowed(t *testing.T) {
 		}, Clings},
 		"a dead peer is waited for after a long pause": {func(s sample) {
 			s.end(program.Crashes)
-			s.refuse(32 * sec)
+			s.lose(32 * sec)
 			s.sendAgain(100*sec, 130*sec)
 		}, ""},
 		"a dead peer is given up on old evidence": {func(s sample) {
 			s.end(program.Crashes)
+			s.lose(32 * sec)
+			s.sendAgain(100*sec, 100*sec+1)
+		}, GivesUp},
+		"a dead peer holds up a sender again after a long pause": {func(s sample) {
+			s.end(program.Crashes)
+			s.refuse(32 * sec)
+			s.sendAgain(100*sec, 130*sec)
+		}, Clings},
+		"a dead peer that has held up a sender stays given up": {func(s sample) {
+			s.end(program.Crashes)
 			s.refuse(32 * sec)
 			s.sendAgain(100*sec, 100*sec+1)
+		}, ""},
+		"an unsent message does not wait for the next process": {func(s sample) {
+			s.end(program.ShutsDown)
+			s.History.Nodes[0].Back = 4 * sec
+			s.lose(2*sec + ms)
 		}, GivesUp},
 		"a peer that has returned is given up": {func(s sample) {
 			s.end(program.Freezes)
@@ -259,9 +286,41 @@ func TestEachBreachIsFoundAndEachCauseIsAllowed(t *testing.T) {
 			s.shutDown(3*sec, 6*sec, "lost")
 		}, Abandons},
 
-		"an arriving put is cut off": {func(s sample) {
+		"an upload is passed on":     {func(s sample) { s.upload(program.ByNotification, true) }, ""},
+		"an upload is not passed on": {func(s sample) { s.upload(program.ByCall, false) }, Deceives},
+		"an upload is misread": {func(s sample) {
+			s.upload(program.ByMessage, true)
+			s.second().Misread = true
+		}, Deceives},
+		"an upload never gets through": {func(s sample) {
+			s.upload(program.ByCall, false)
+			s.second().Confirmed = 0
+		}, GivesUp},
+		"a put succeeds after the drain": {func(s sample) {
+			s.upload(program.ByMessage, false)
+			s.end(program.ShutsDown)
+		}, Deceives},
+		"a restart comes between a put and its message": {func(s sample) {
+			s.upload(program.ByMessage, false)
+			s.History.Nodes[0].Leaving = s.second().Completed
+		}, ""},
+		"a restart comes between a put and its notification": {func(s sample) {
+			s.upload(program.ByNotification, false)
+			s.History.Nodes[0].Leaving = s.second().Completed
+		}, Deceives},
+
+		"an arriving put is canceled": {func(s sample) {
 			s.end(program.ShutsDown)
 			s.put(1400*ms, 1501*ms, false)
+		}, ""},
+		"an arriving get is cut off": {func(s sample) {
+			s.end(program.ShutsDown)
+			s.put(1400*ms, 1501*ms, false)
+			s.second().Op = program.Get
+		}, CutsOff},
+		"an arriving put is cut off": {func(s sample) {
+			s.end(program.ShutsDown)
+			s.put(1400*ms, 1501*ms, true)
 		}, CutsOff},
 		"a later put is refused": {func(s sample) {
 			s.end(program.ShutsDown)

@@ -13,6 +13,9 @@ const (
 	// replacedAfter is longer than OutageLimit, and out of step with the attempts to connect.
 	replacedAfter = 45*sec + 370*ms
 
+	// RoundGap is the pause between two rounds of the shape Rounds.
+	RoundGap = 10 * sec
+
 	// Over a slow link, bulk work is smallCount messages of smallSize. That is more than half a window, and takes over a minute.
 	smallSize, smallCount = 8 * KiB, 6000
 	slowLinkRate          = 256 * KiB
@@ -21,14 +24,18 @@ const (
 // Program returns the cell's program, which has the default settings.
 func (c Cell) Program() *Program {
 	p := &Program{Cell: &c, Scale: 1, Rails: 2, Horizon: cellHorizon}
-	p.Nodes = slices.Repeat([]Node{{Delay: 500 * time.Microsecond, Rate: 125e6}}, cellNodes)
+	for range cellNodes {
+		p.addCellNode()
+	}
 	if c.End != RunsOn {
 		hub := &p.Nodes[Hub]
 		hub.Fate, hub.At, hub.Down = ShutsDown, c.endAt(), 2*sec
 	}
 	c.addVisitors(p)
 	c.addShape(p)
-	c.addTrouble(p)
+	for _, node := range c.TroubledNodes() {
+		c.addTrouble(p, node)
+	}
 	return p
 }
 
@@ -38,6 +45,11 @@ func (c Cell) endAt() time.Duration {
 		return troubleAt + 66*sec
 	}
 	return troubleAt + 7*sec
+}
+
+func (p *Program) addCellNode() (index int) {
+	p.Nodes = append(p.Nodes, Node{Delay: 500 * time.Microsecond, Rate: 125e6})
+	return len(p.Nodes) - 1
 }
 
 func (p *Program) addTarget(t Target) (index int) {
@@ -121,6 +133,8 @@ func (c Cell) addShape(p *Program) {
 	case Publisher:
 		p.addFlow(c.steady(Flow{To: p.addConsumer(Troubled), Also: []int{p.addConsumer(Neighbor)}, Op: Post, Size: MiB, Start: 5 * sec,
 			Gap: 400 * ms, Rounds: 240}))
+	case Rounds:
+		c.addRounds(p)
 	case Job:
 		c.addJob(p)
 	case Pipeline:
@@ -142,10 +156,26 @@ func (c Cell) addShape(p *Program) {
 		f.To = p.addConsumer(Neighbor)
 		p.addFlow(f)
 	case Region:
-		c.addOneSided(p, Get)
+		c.addOneSided(p, Flow{To: p.addConsumer(Hub), Op: Get})
 	case Upload:
-		c.addOneSided(p, Put)
+		c.addUploads(p)
 	}
+}
+
+// addRounds adds a publisher whose bursts are over half a window, so that each troubled subscriber can hold it up.
+func (c Cell) addRounds(p *Program) {
+	var subscribers []int
+	for _, node := range []int{Neighbor, Troubled, p.addCellNode(), p.addCellNode()} {
+		subscribers = append(subscribers, p.addConsumer(node))
+	}
+	f := Flow{To: subscribers[0], Also: subscribers[1:], InBursts: true, Op: Post, Size: 100, Start: troubleAt - sec}
+	p.addFlow(f) // it opens the sessions
+	f.Start, f.Gap, f.Rounds = troubleAt+sec, RoundGap, 3
+	f.Size, f.Burst = c.bulk(4*MiB, 12)
+	if c.Trouble == SlowLink { // one round takes most of the run
+		f.Rounds = 1
+	}
+	p.addFlow(f)
 }
 
 func (c Cell) addJob(p *Program) {
@@ -177,19 +207,36 @@ func (c Cell) addSplitter(p *Program) {
 	p.addFlow(archives)
 }
 
-func (c Cell) addOneSided(p *Program, op Op) {
-	owner := p.addConsumer(Hub)
-	f := Flow{From: Troubled, To: owner, Op: op, Size: 48 * MiB, Start: burstAt, Gap: 10 * sec, Rounds: 5}
-	if c.Trouble == SlowLink {
-		f.Size, f.Gap, f.Rounds, f.Burst = smallSize, sec, 5, smallCount/10
+// addOneSided adds two flows like f: the troubled node's bulk work, and the neighbor's steady one.
+func (c Cell) addOneSided(p *Program, f Flow) {
+	bulk := f
+	bulk.From, bulk.Size, bulk.Start, bulk.Gap, bulk.Rounds = Troubled, 48*MiB, burstAt, 10*sec, 5
+	if c.Trouble == SlowLink { // the puts of a burst overwrite each other, so none is read
+		bulk.Size, bulk.Gap, bulk.Burst, bulk.Announce = smallSize, sec, smallCount/10, Unannounced
 	}
+	p.addFlow(bulk)
+	f.From, f.Size, f.Start, f.Gap, f.Rounds = Neighbor, 256*KiB, sec/2, sec, 120
 	p.addFlow(f)
-	p.addFlow(Flow{From: Neighbor, To: owner, Op: op, Size: 256 * KiB, Start: sec / 2, Gap: sec, Rounds: 120})
 }
 
-func (c Cell) addTrouble(p *Program) {
-	n := &p.Nodes[Troubled]
-	target := slices.IndexFunc(p.Targets, func(t Target) bool { return t.Node == Troubled })
+// addUploads adds a store that passes each upload on to an archive. When the hub's Shutdown begins, a large upload of each kind is
+// arriving, and small ones are at each of their steps.
+func (c Cell) addUploads(p *Program) {
+	archive := p.addTarget(Target{Node: p.addCellNode(), Behavior: Consumes})
+	store := p.addTarget(Target{Node: Hub, Behavior: Stores, Delay: 200 * time.Microsecond, Next: archive})
+	c.addOneSided(p, Flow{To: store, Op: Put, Announce: ByNotification})
+	writer := p.addCellNode()
+	for _, how := range []Announcement{ByNotification, ByMessage, ByCall} {
+		p.addFlow(Flow{From: writer, To: store, Op: Put, Announce: how, Size: 8 * MiB, Start: c.endAt() - 5*ms, Connected: true})
+		for start := -2 * ms; start < 2*ms; start += 700 * time.Microsecond {
+			p.addFlow(Flow{From: Neighbor, To: store, Op: Put, Announce: how, Size: 4 * KiB, Start: c.endAt() + start})
+		}
+	}
+}
+
+func (c Cell) addTrouble(p *Program, node int) {
+	n := &p.Nodes[node]
+	target := slices.IndexFunc(p.Targets, func(t Target) bool { return t.Node == node })
 	switch c.Trouble {
 	case Healthy:
 	case Slow:
@@ -203,7 +250,7 @@ func (c Cell) addTrouble(p *Program) {
 	case Hung:
 		p.Targets[target].Pauses = []Pause{{troubleAt, cellHorizon}}
 	case CutOff:
-		p.Outages = append(p.Outages, Outage{Nodes: []int{Troubled}, Rail: AllRails, From: troubleAt, For: 10 * sec})
+		p.Outages = append(p.Outages, Outage{Nodes: []int{node}, Rail: AllRails, From: troubleAt, For: 10 * sec})
 	case Silent:
 		n.Fate, n.At = Freezes, troubleAt
 	case Replaced:

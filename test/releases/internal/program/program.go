@@ -115,6 +115,7 @@ const (
 	Forwards Behavior = "forwarding" // to Target.Next, which may be on the same node, until the message has made Flow.Hops
 	Splits   Behavior = "splitting"  // sends Target.Parts messages to Target.Next for each that has Flow.Hops, and consumes the others
 	Calls    Behavior = "calling"    // asks Target.Next, and waits for the reply
+	Stores   Behavior = "storing"    // reads each upload that is announced to it, and tells Target.Next
 	Defers   Behavior = "deferring"  // answers after Target.Delay, and takes the next message meanwhile
 )
 
@@ -183,6 +184,17 @@ func (o Op) Calls() bool { return o == Future || o == Ask || o == Async }
 // Flushes reports whether the operation waits for the earlier messages of its session.
 func (o Op) Flushes() bool { return o == Flush || o == Fence }
 
+// Announcement is how a writer tells a target that Stores of a put. Such a put is an upload.
+type Announcement string
+
+// The message and the call follow a put that has succeeded. The target rejects a call for a put into another process.
+const (
+	Unannounced    Announcement = ""
+	ByNotification Announcement = "notification"
+	ByMessage      Announcement = "message"
+	ByCall         Announcement = "call"
+)
+
 // Spread as Flow.Actor sends to a target's actors in turn.
 const Spread = -1
 
@@ -208,6 +220,10 @@ type Flow struct {
 	Connected bool
 	// Redials gives each message a stream of its own, which is then closed.
 	Redials bool
+	// InBursts gives each target its whole burst in turn, instead of one message.
+	InBursts bool
+	// Announce makes each put an upload. After an error, its writer begins again.
+	Announce Announcement
 }
 
 // Bytes returns how much the flow sends.

@@ -13,6 +13,7 @@ const (
 	Server    Shape = "server"
 	LongPoll  Shape = "long-poll"
 	Publisher Shape = "publisher"
+	Rounds    Shape = "rounds" // a publisher that sends a burst to each subscriber in turn; three of them have the trouble
 	Job       Shape = "job"
 	Pipeline  Shape = "pipeline"
 	Splitter  Shape = "splitter"
@@ -22,7 +23,7 @@ const (
 	Upload    Shape = "upload"
 )
 
-// Trouble is what happens to one node of a cell.
+// Trouble is what happens to the troubled nodes of a cell.
 type Trouble string
 
 // Each begins at troubleAt, except that Slow, SlowLink, Late and Absent hold from the start.
@@ -62,7 +63,8 @@ const (
 	AfterOutage  Past = "after-outage"  // of the hub for 45 s, which ends all sessions
 )
 
-// The nodes of a cell. Those from Bystander on are the visitors, which call, post, put and dial at an otherwise idle actor on the hub.
+// The nodes of a cell. Those from Bystander to Latecomer are the visitors, which call, post, put and dial at an otherwise idle actor on
+// the hub. A shape may add further nodes.
 const (
 	Hub = iota
 	Troubled
@@ -77,6 +79,9 @@ const (
 	Latecomer
 	cellNodes
 )
+
+// IsVisitor reports whether a node of a cell is a visitor.
+func IsVisitor(node int) bool { return Bystander <= node && node <= Latecomer }
 
 // Cell is one entry in the table of programs.
 type Cell struct {
@@ -101,7 +106,7 @@ func (c Cell) String() string {
 }
 
 var (
-	shapes   = []Shape{Server, LongPoll, Publisher, Job, Pipeline, Splitter, Master, Streamer, Region, Upload}
+	shapes   = []Shape{Server, LongPoll, Publisher, Rounds, Job, Pipeline, Splitter, Master, Streamer, Region, Upload}
 	troubles = []Trouble{Healthy, Slow, SlowLink, Hung, CutOff, Silent, Replaced, Killed, Stopped, Restarted, Revived, Late, Absent}
 	ends     = []End{RunsOn, RestartsEarly, RestartsLate}
 )
@@ -128,15 +133,26 @@ func (c Cell) variants() (cells []Cell) {
 }
 
 // Short reports whether a cell is in the short form of the table. That has a blip or a past only where it is most likely to matter:
-// a blip beside a quick and a long flush, and a past before a first contact with a node that is away.
+// a blip beside a quick and a long flush, and a past before a first contact with a node that is away. Rounds cost the most, so it
+// has them only beside nodes that never return.
 func (c Cell) Short() bool {
 	switch {
+	case c.Shape == Rounds:
+		return c.End == RunsOn && c.Past == NoPast && slices.Contains([]Trouble{Silent, Killed, Stopped, Absent}, c.Trouble)
 	case c.Blip:
 		return c.Past == NoPast && (c.Trouble == Healthy || c.Trouble == Silent)
 	case c.Past != NoPast:
 		return c.Trouble == Late && c.End == RunsOn || c.Shape == Job && c.End == RestartsEarly && c.Trouble == Silent
 	}
 	return true
+}
+
+// TroubledNodes returns the nodes that have the cell's trouble, all at the same time.
+func (c Cell) TroubledNodes() []int {
+	if c.Shape == Rounds {
+		return []int{Troubled, cellNodes, cellNodes + 1}
+	}
+	return []int{Troubled}
 }
 
 // troubledIsClient reports whether the troubled node only makes requests, and has no actor.

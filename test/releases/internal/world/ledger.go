@@ -32,7 +32,11 @@ func newLedger(p *program.Program, trace bool) *ledger {
 	messages, largest := 0, 0
 	for _, f := range p.Flows {
 		t := p.Targets[f.To]
-		messages += f.Rounds * f.Burst * (1 + len(f.Also) + f.Hops*max(t.Parts, 1) + followers)
+		each := 1 + len(f.Also) + f.Hops*max(t.Parts, 1) + followers
+		if f.Announce != program.Unannounced {
+			each = uploadAttempts * messagesPerUpload
+		}
+		messages += f.Rounds * f.Burst * each
 		largest = max(largest, f.Size, f.Reply, t.PartSize)
 	}
 	l := &ledger{start: time.Now(), trace: trace, payloads: make([]byte, 4*messages+largest)}
@@ -81,6 +85,13 @@ func (l *ledger) stamp(at *time.Duration) (first bool) {
 	}
 	*at = l.tick()
 	return true
+}
+
+// happened reports whether a time in the history is set.
+func (l *ledger) happened(at *time.Duration) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return *at != 0
 }
 
 // mark is stamp for one of a message's times.

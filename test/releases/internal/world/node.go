@@ -27,8 +27,8 @@ type Node interface {
 	Send(ctx context.Context, to *actor.PID, message any) error
 	Connect(ctx context.Context, address string) error
 	Expose(buf []byte) (key []byte, err error)
-	// Operate does a put, a fenced put, a get or a flush.
-	Operate(ctx context.Context, address string, key, data []byte, op program.Op) error
+	// Operate does a put, a fenced put, a get or a flush. If notify is set, that actor is notified with the start of a put's data.
+	Operate(ctx context.Context, address string, key, data []byte, op program.Op, notify *actor.PID) error
 	Listen(service string) (net.Listener, error)
 	Dial(ctx context.Context, address, service string) (net.Conn, error)
 	Shutdown(ctx context.Context) error
@@ -74,6 +74,8 @@ type process struct {
 	// exited is closed when the process has ended. Its flows then stop, and its actors discard what they have.
 	exited chan struct{}
 	gone   atomic.Bool
+	// reserved holds the IDs of the uploads that have got a key from this process.
+	reserved sync.Map
 }
 
 func (w *world) launch(node int) *process {
@@ -109,6 +111,9 @@ func (p *process) exposeRegions() {
 			region = w.payloads[:f.Size]
 		}
 		if region != nil && w.Targets[f.To].Node == p.index {
+			if f.Announce != program.Unannounced {
+				spoil(region) // the memory is that of the earlier process
+			}
 			p.keys[i] = must(p.Expose(region))
 		}
 	}

@@ -47,18 +47,20 @@ func (p *process) send(flow int) {
 	if f.Connected {
 		go p.Connect(context.Background(), s.address) //nolint:errcheck // the flow fails too
 	}
+	targets := append([]int{f.To}, f.Also...)
 	time.Sleep(f.Start)
 	for round := range f.Rounds {
 		if round > 0 {
 			p.pause(f.Gap)
 		}
-		for range f.Burst {
+		for i := range f.Burst * len(targets) {
 			if p.gone.Load() || p.w.Cell != nil && p.w.now() > p.w.Horizon && round > 0 { // a cell's steady flows end at the horizon
 				return
 			}
-			s.offer(f.To)
-			for _, target := range f.Also {
-				s.offer(target)
+			if f.InBursts {
+				s.offer(targets[i/f.Burst])
+			} else {
+				s.offer(targets[i%len(targets)])
 			}
 		}
 		if !f.Overlaps {
@@ -85,7 +87,11 @@ func (s *sender) offer(target int) {
 		s.watch(draft)
 	case program.Put, program.Fence, program.Flush:
 		draft.Actor, draft.Target = "", history.None
-		s.put(w.offer(draft))
+		if s.Announce == program.Unannounced {
+			s.put(w.offer(draft))
+		} else {
+			s.upload(draft)
+		}
 	case program.Get:
 		draft.Actor, draft.Target = "", history.None
 		s.get(draft)
@@ -197,7 +203,7 @@ func (s *sender) takeAnswer(c actor.Context) {
 func (s *sender) put(m *history.Message) {
 	key := s.w.latest[m.To].Load().keys[s.flow]
 	s.pending.Go(func() {
-		if err := s.Operate(context.Background(), s.address, key, s.w.payload(m), s.op); err != nil {
+		if err := s.Operate(context.Background(), s.address, key, s.w.payload(m), s.op, nil); err != nil {
 			s.fail(m, err)
 			return
 		}
@@ -214,7 +220,7 @@ func (s *sender) get(draft history.Message) {
 	}
 	s.fetched = append(s.fetched[:0], make([]byte, s.Size)...)
 	m := w.offer(draft)
-	if err := s.Operate(context.Background(), s.address, owner.keys[s.flow], s.fetched, s.op); err != nil {
+	if err := s.Operate(context.Background(), s.address, owner.keys[s.flow], s.fetched, s.op, nil); err != nil {
 		s.fail(m, err)
 		return
 	}

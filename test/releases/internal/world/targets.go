@@ -56,6 +56,10 @@ func (p *process) receive(c actor.Context, t *program.Target) {
 	if m == nil {
 		return
 	}
+	if t.Behavior == program.Stores {
+		p.store(c, m, t)
+		return
+	}
 	if t.Behavior == program.Forwards && w.Targets[t.Next].Node == p.index { // the next actor records it
 		c.Forward(c.ActorSystem().NewLocalPID(w.actorName(t.Next, 0)))
 		return
@@ -83,9 +87,9 @@ func (p *process) receive(c actor.Context, t *program.Target) {
 		p.await(call, future)
 	case caller == nil:
 	case t.Behavior == program.Defers:
-		time.AfterFunc(t.Delay, func() { p.reply(m, caller) })
+		time.AfterFunc(t.Delay, func() { p.reply(m, caller, w.Flows[m.Flow].Reply) })
 	default:
-		p.reply(m, caller)
+		p.reply(m, caller, w.Flows[m.Flow].Reply)
 	}
 }
 
@@ -97,12 +101,12 @@ func (p *process) passOn(c actor.Context, m *history.Message, t *program.Target,
 	return next, actor.NewPID(network.Address(next.To, 0), next.Actor)
 }
 
-func (p *process) reply(m *history.Message, caller *actor.PID) {
+func (p *process) reply(m *history.Message, caller *actor.PID, size int) {
 	if p.gone.Load() {
 		return
 	}
 	w := p.w
-	reply := w.offer(history.Message{Flow: m.Flow, Op: program.Reply, Size: w.Flows[m.Flow].Reply, From: p.index, To: w.record(m.Call).From,
+	reply := w.offer(history.Message{Flow: m.Flow, Op: program.Reply, Size: size, From: p.index, To: w.record(m.Call).From,
 		Target: history.None, Parent: m.ID, Call: m.Call})
 	p.root.Send(caller, &note{w.payload(reply)})
 	w.returned(reply)
