@@ -1,0 +1,18 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"railyard/test/internal/nodeproc"
+)
+
+func TestMain(m *testing.M) {
+	nodeproc.Serve(startNode)
+	m.Run()
+}
+
+func TestNotifiedAndCommittedUploadsSurviveRestarts(t *testing.T) {
+	require.NoError(t, run(t.Context(), t.Output(), 5, nil))
+}
