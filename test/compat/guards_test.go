@@ -3,8 +3,6 @@ package compat
 import (
 	"fmt"
 	"maps"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,24 +13,32 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// breaks lists what a release has and tr lacks.
-func breaks(t *testing.T, released, tr *tree) []string {
-	var found []string
-	for _, change := range apidiff.ModuleChanges(exports(t, released), exports(t, tr)).Changes {
+// gone lists the recorded names of some releases that tr lacks. It builds no release.
+func gone(t *testing.T, tr *tree, list []*tree) []string {
+	return slices.DeleteFunc(missing(t, recorded(t, list...), names(t, tr)), func(name string) bool { return accepts(t, tr, name) })
+}
+
+// incompatible lists the changes of types, signatures and constants that would break a program written for a release.
+func incompatible(t *testing.T, release, tr *tree) (found []string) {
+	for _, change := range apidiff.ModuleChanges(exports(t, release), exports(t, tr)).Changes {
 		if !change.Compatible {
-			found = append(found, "API "+change.Message)
+			found = append(found, change.Message)
 		}
 	}
-	for _, program := range []string{"./cmd/railyard", "./examples/replicator"} {
-		found = append(found, lostFlags(t, released.build(t, program), tr.build(t, program))...)
-	}
-	return slices.Concat(found, missing(t, surface(t, released), surface(t, tr)), missing(t, frameKinds(t, released), frameKinds(t, tr)))
+	return found
 }
 
 func TestNothingReleasedIsGone(t *testing.T) {
+	t.Parallel()
+	for _, name := range gone(t, current, releases) {
+		t.Errorf("released, but gone: %s", name)
+	}
+}
+
+func TestReleasedTypesStayCompatible(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, release *tree) {
-		for _, gone := range breaks(t, release, current) {
-			t.Errorf("incompatible with %s: %s", release.name, gone)
+		for _, change := range incompatible(t, release, current) {
+			t.Errorf("incompatible with %s: %s", release.name, change)
 		}
 	})
 }
@@ -41,7 +47,7 @@ func TestNothingReleasedIsGone(t *testing.T) {
 func TestGuardsNoticeBreaks(t *testing.T) {
 	t.Parallel()
 	edits := []struct{ dir, pattern, with, want string }{
-		{"actors", `func SerializeWith\(`, "func serializeWith(", "API ./actors.SerializeWith: removed"},
+		{"actors", `func SerializeWith\(`, "func serializeWith(", "name actors.SerializeWith"},
 		{"cmd/railyard/internal/cli", `"senders"`, `"callers"`, "flag railyard perf --senders"},
 		{"examples/replicator", `scrubCommand\(\),`, "", "command replicator scrub"},
 		{"examples/replicator/node", `yaml:"secret-file"`, `yaml:"key-file"`, "yaml examples/replicator/node.Config secret-file"},
@@ -56,8 +62,9 @@ func TestGuardsNoticeBreaks(t *testing.T) {
 	}
 	broken, err := export("a broken v0.2.0", releases[1].commit, script.String())
 	require.NoError(t, err)
-	for _, release := range releases[:2] {
-		found := breaks(t, release, broken)
+	for i, release := range releases[:2] {
+		assert.Contains(t, incompatible(t, release, broken), "./actors.SerializeWith: removed")
+		found := gone(t, broken, releases[:i+1])
 		t.Logf("%s:\n%s", release.name, strings.Join(found, "\n"))
 		for _, e := range edits {
 			assert.Contains(t, found, e.want, release.name)
@@ -77,38 +84,6 @@ func exports(t *testing.T, tr *tree) *apidiff.Module {
 		module.Packages = append(module.Packages, p.Types)
 	}
 	return module
-}
-
-var (
-	helpFlag     = regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--[\w-]+)`)
-	helpCommands = regexp.MustCompile(`Available Commands:\n((?:  .*\n)+)`)
-)
-
-// lostFlags walks the old program's help and offers each command and flag to the new one, where it may be hidden or deprecated.
-func lostFlags(t *testing.T, old, now string, words ...string) (lost []string) {
-	help := func(binary string, flag ...string) string {
-		// A flag without its value fails, but not as unknown.
-		out, _ := command(t.Context(), ".", slices.Concat([]string{binary}, words, []string{"--help"}, flag)...).CombinedOutput()
-		return string(out)
-	}
-	name := strings.Join(append([]string{filepath.Base(old)}, words...), " ")
-	if !strings.Contains(help(now), "Usage:\n  "+name) {
-		return []string{"command " + name}
-	}
-	text := help(old)
-	for _, match := range helpFlag.FindAllStringSubmatch(text, -1) {
-		for _, flag := range match[1:] {
-			if flag != "" && regexp.MustCompile(`unknown (shorthand )?flag`).MatchString(help(now, flag)) {
-				lost = append(lost, "flag "+name+" "+flag)
-			}
-		}
-	}
-	if list := helpCommands.FindStringSubmatch(text); list != nil {
-		for line := range strings.Lines(list[1]) {
-			lost = append(lost, lostFlags(t, old, now, slices.Concat(words, strings.Fields(line)[:1])...)...)
-		}
-	}
-	return lost
 }
 
 func frameKinds(t *testing.T, tr *tree) map[string]bool {

@@ -23,11 +23,14 @@ const kib, mib = 1 << 10, 1 << 20
 type releasedData struct {
 	release, net, volumeID string
 	size                   int // after it was grown
+	// newFormat means that the release has changed a stored format, so its data is opened even if the release is not selected.
+	newFormat bool
 	// shift is added, by set, to the nonzero bytes of the writes that all releases have.
 	shift map[string]byte
 
 	// Of a volume with --exclusive:
 	more   []fill              // by further clients, in both sets
+	last   map[string][]fill   // by set: after all other writes
 	rights map[string][]string // by set: the last writer, and the evicted clients
 }
 
@@ -39,46 +42,42 @@ type fill struct {
 	offset, length int
 }
 
-func TestReplicatorOpensDataOfV020(t *testing.T) {
-	t.Parallel()
-	releasedData{release: "v0.2.0", net: "127.77.31.", volumeID: "35689b5ad1699659", size: 16 * mib}.check(t)
-}
-
-// The test is not parallel, because its addresses are also those of the fixture version2.
-func TestReplicatorOpensDataOfV030(t *testing.T) {
-	releasedData{release: "v0.3.0", net: "127.77.32.", volumeID: "a0c56323dcb29269", size: 24 * mib}.check(t)
-}
-
-// The last writer was still connected when each set was taken.
-func TestReplicatorOpensDataOfV040(t *testing.T) {
-	t.Parallel()
-	releasedData{release: "v0.4.0", net: "127.77.33.", volumeID: "c61754bd1e290b65", size: 24 * mib,
+var dataOfReleases = []releasedData{
+	{release: "v0.2.0", newFormat: true, net: "127.77.31.", volumeID: "35689b5ad1699659", size: 16 * mib},
+	{release: "v0.3.0", net: "127.77.32.", volumeID: "a0c56323dcb29269", size: 24 * mib},
+	// From here on, the last writer was still connected when each set was taken.
+	{release: "v0.4.0", newFormat: true, net: "127.77.33.", volumeID: "c61754bd1e290b65", size: 24 * mib,
 		more:   []fill{{0x5b, 2 * mib, 8 * kib}, {0x6c, 3 * mib, 4 * kib}, {0x7d, 4 * mib, 4 * kib}},
-		rights: map[string][]string{"clean": {"1.6", "1.3", "1.4"}, "killed": {"5.2", "1.3", "1.4", "5.1"}}}.check(t)
-}
-
-// This is the first data whose council.db has checksums.
-func TestReplicatorOpensDataOfV050(t *testing.T) {
-	t.Parallel()
-	releasedData{release: "v0.5.0", net: "127.77.34.", volumeID: "3a0b23b24928d3e9", size: 24 * mib,
+		rights: map[string][]string{"clean": {"1.6", "1.3", "1.4"}, "killed": {"5.2", "1.3", "1.4", "5.1"}}},
+	// This is the first data whose council.db has checksums.
+	{release: "v0.5.0", newFormat: true, net: "127.77.34.", volumeID: "3a0b23b24928d3e9", size: 24 * mib,
 		more:   []fill{{0x5b, 2 * mib, 8 * kib}, {0x6c, 3 * mib, 4 * kib}, {0x7d, 4 * mib, 4 * kib}},
-		rights: map[string][]string{"clean": {"1.6", "1.3", "1.4"}, "killed": {"3.2", "1.3", "1.4", "3.1"}}}.check(t)
-}
-
-func TestReplicatorOpensDataOfV060(t *testing.T) {
-	t.Parallel()
-	releasedData{release: "v0.6.0", net: "127.77.35.", volumeID: "15983bc7a611521f", size: 24 * mib,
+		rights: map[string][]string{"clean": {"1.6", "1.3", "1.4"}, "killed": {"3.2", "1.3", "1.4", "3.1"}}},
+	{release: "v0.6.0", net: "127.77.35.", volumeID: "15983bc7a611521f", size: 24 * mib,
 		shift:  map[string]byte{"clean": 5, "killed": 1},
 		more:   []fill{{0x51, 2 * mib, 8 * kib}, {0x62, 3 * mib, 4 * kib}, {0x73, 4 * mib, 4 * kib}},
-		rights: map[string][]string{"clean": {"1.6", "1.3", "1.4"}, "killed": {"5.2", "1.3", "1.4", "5.1"}}}.check(t)
-}
-
-func TestReplicatorOpensDataOfV070(t *testing.T) {
-	t.Parallel()
-	releasedData{release: "v0.7.0", net: "127.77.36.", volumeID: "d2fcbfc534b5e417", size: 24 * mib,
+		rights: map[string][]string{"clean": {"1.6", "1.3", "1.4"}, "killed": {"5.2", "1.3", "1.4", "5.1"}}},
+	{release: "v0.7.0", net: "127.77.36.", volumeID: "d2fcbfc534b5e417", size: 24 * mib,
 		shift:  map[string]byte{"clean": 6, "killed": 2},
 		more:   []fill{{0x52, 2 * mib, 8 * kib}, {0x63, 3 * mib, 4 * kib}, {0x74, 4 * mib, 4 * kib}},
-		rights: map[string][]string{"clean": {"2.5", "2.3", "2.4"}, "killed": {"4.2", "2.3", "2.4", "4.1"}}}.check(t)
+		rights: map[string][]string{"clean": {"2.5", "2.3", "2.4"}, "killed": {"4.2", "2.3", "2.4", "4.1"}}},
+	// The killed images still have the old data of trimmed blocks. Only the indexes record that those are zero.
+	{release: "v0.8.0", newFormat: true, net: "127.77.37.", volumeID: "71b8cae952a49f89", size: 24 * mib,
+		shift: map[string]byte{"clean": 7, "killed": 3},
+		more:  []fill{{0, 307712, 9216}, {0x85, 5 * mib, 512 * kib}, {0x53, 2 * mib, 8 * kib}, {0x64, 3 * mib, 4 * kib}, {0x75, 4 * mib, 4 * kib}},
+		last: map[string][]fill{"killed": {{0, 5 * mib, 256 * kib}, {0, 5388 * kib, 20 * kib}, {0, 32 * kib, 8 * kib},
+			{0x96, 5124 * kib, 4 * kib}, {0x97, 5309440, 512}, {0, 5702144, 12288}}},
+		rights: map[string][]string{"clean": {"1.5", "1.3", "1.4"}, "killed": {"4.2", "1.3", "1.4", "4.1"}}},
+}
+
+func TestReplicatorOpensReleasedData(t *testing.T) {
+	t.Parallel()
+	require.Len(t, dataOfReleases, len(releases)-1, "each release after the first needs a fixture")
+	for i, d := range dataOfReleases {
+		if d.newFormat || releases[i+1].selected() {
+			t.Run(d.release, func(t *testing.T) { isolated(t, []*tree{current}, func() { d.check(t) }) })
+		}
+	}
 }
 
 func (d releasedData) check(t *testing.T) {
@@ -96,7 +95,7 @@ func (d releasedData) check(t *testing.T) {
 				set.writes[i].value += d.shift[set.name]
 			}
 		}
-		for _, w := range slices.Concat(set.writes, d.more) {
+		for _, w := range slices.Concat(set.writes, d.more, d.last[set.name]) {
 			copy(want[w.offset:], bytes.Repeat([]byte{w.value}, w.length))
 		}
 		t.Run(set.name, func(t *testing.T) { d.serve(t, set.name, want) })
@@ -137,7 +136,9 @@ func (d releasedData) serve(t *testing.T, set string, want []byte) {
 	qemuIO(t, d.net+"4", "write -P 0x4a 15M 4k", "flush", "read -P 0x4a 15M 4k", "write -z 15M 4k", "flush")
 	awaitInSync(t, binary, dir)
 	for i, n := range releasedNodes {
-		assert.NotContains(t, processes[i].interrupt(), "may have lost data", "node %s does not trust its copy", n)
+		log := processes[i].interrupt()
+		assert.NotContains(t, log, "damaged blocks were repaired", "node %s", n)
+		assert.NotContains(t, log, "may have lost data", "node %s does not trust its copy", n)
 		assert.NoFileExists(t, filepath.Join(dir, "d"+n, "council/council.db.damaged"))
 		assert.True(t, readFile(t, dir, "d"+n, "image") == string(want), "the image of node %s differs", n)
 	}

@@ -17,8 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A fixture holds three data directories as a kill -9 left them. The members' addresses are part of it, so a machine runs one test of
-// each at a time.
+// A fixture holds three data directories as a kill -9 left them. The members' addresses are part of it.
 type fixture struct {
 	file, net, size string
 	more            []string // contents beyond fixtureContents
@@ -34,19 +33,20 @@ var fixtureContents = []string{"read -P 0xa1 0 8k", "read -P 0xb2 8k 8k", "read 
 	"read -P 0 32k 4k", "read -P 0xa1 36k 28160", "read -P 0xd4 65024 512"}
 
 func TestReplicatorOpensVersion1(t *testing.T) {
-	t.Parallel()
-	var now map[string]bool
-	require.True(t, t.Run("current", func(t *testing.T) { now = serveFixture(t, current, version1) }))
-	for _, release := range releases {
-		t.Run(release.name, func(t *testing.T) {
-			require.Empty(t, missing(t, serveFixture(t, release, version1), now), "metric types and labels that running nodes no longer export")
-		})
-	}
+	old := releasesFrom("v0.1.0")
+	isolated(t, append([]*tree{current}, old...), func() {
+		var now map[string]bool
+		require.True(t, t.Run("current", func(t *testing.T) { now = serveFixture(t, current, version1) }))
+		for _, release := range old {
+			t.Run(release.name, func(t *testing.T) {
+				require.Empty(t, missing(t, serveFixture(t, release, version1), now), "metric types and labels that running nodes no longer export")
+			})
+		}
+	})
 }
 
 func TestReplicatorOpensVersion2(t *testing.T) {
-	t.Parallel()
-	serveFixture(t, current, version2)
+	isolated(t, []*tree{current}, func() { serveFixture(t, current, version2) })
 }
 
 func TestReplicatorRollingUpgrade(t *testing.T) {

@@ -51,7 +51,7 @@ func TestRolesOldAgainstNew(t *testing.T) {
 // From v0.2.0 on, a drain returns once the peer has confirmed it, and all connections stay up. Either side may be the old one.
 func TestDrainsOldAgainstNew(t *testing.T) {
 	t.Parallel()
-	for _, release := range releases[1:] {
+	for _, release := range releasesFrom("v0.2.0") {
 		for name, trees := range map[string][2]*tree{"old dials": {release, current}, "new dials": {current, release}} {
 			t.Run(release.name+", "+name, func(t *testing.T) {
 				dialing, accepting := trees[0].build(t, "peer"), trees[1].build(t, "peer")

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"hash/crc32"
@@ -47,7 +48,7 @@ func TestMain(m *testing.M) {
 	if err != nil {
 		log.Panic(err)
 	}
-	current = &tree{dir: root, bin: scratch}
+	current = &tree{dir: root, bin: cmp.Or(os.Getenv(builtVariable), scratch)}
 	page, err := os.ReadFile(filepath.Join(root, "docs/compatibility.md"))
 	if err != nil {
 		log.Panic(err)
@@ -86,7 +87,15 @@ func export(name, commit, edit string) (*tree, error) {
 	return &tree{name: name, commit: commit, dir: filepath.Join(dir, "src"), bin: filepath.Join(dir, "bin")}, nil
 }
 
-// forEachRelease runs a test against each release, in parallel.
+// everyRelease makes the tests run all releases. Otherwise they run the oldest and the newest, so that their cost does not grow.
+var everyRelease = os.Getenv("RAILYARD_FULL") == "1"
+
+// selected reports whether the tests run a release.
+func (tr *tree) selected() bool {
+	return everyRelease || tr == releases[0] || tr == releases[len(releases)-1]
+}
+
+// forEachRelease runs a test against each selected release, in parallel.
 func forEachRelease(t *testing.T, test func(t *testing.T, release *tree)) {
 	forEachReleaseFrom(t, releases[0].name, test)
 }
@@ -102,9 +111,10 @@ func forEachReleaseFrom(t *testing.T, first string, test func(t *testing.T, rele
 	}
 }
 
-// releasesFrom returns a release and the later ones.
+// releasesFrom returns the selected ones among a release and its successors.
 func releasesFrom(first string) []*tree {
-	return releases[slices.IndexFunc(releases, func(r *tree) bool { return r.name == first }):]
+	from := releases[slices.IndexFunc(releases, func(r *tree) bool { return r.name == first }):]
+	return slices.DeleteFunc(slices.Clone(from), func(r *tree) bool { return !r.selected() })
 }
 
 // build returns the binary of a package of the tree. For "peer" it builds testdata/peer against the tree.
@@ -113,7 +123,7 @@ func (tr *tree) build(t *testing.T, pkg string) string {
 	tr.building.Lock()
 	defer tr.building.Unlock()
 	binary := filepath.Join(tr.bin, filepath.Base(pkg))
-	if slices.Contains(tr.built, pkg) {
+	if slices.Contains(tr.built, pkg) || os.Getenv(builtVariable) != "" {
 		return binary
 	}
 	sources := []string{pkg}
