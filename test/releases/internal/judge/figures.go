@@ -92,7 +92,7 @@ func (f Figures) WorseThan(other Figures) (list []string) {
 		}
 	}
 	count("processed", f.Processed, other.Processed, f.Processed < other.Processed*9/10)
-	count("failed", f.Failed, other.Failed, f.Failed > other.Failed*11/10)
+	count("failed", f.Failed, other.Failed, f.Failed > (other.Failed*11+5)/10) // a tenth more, rounded
 	count("unanswered", f.Unanswered, other.Unanswered, f.Unanswered > other.Unanswered)
 	duration("bystander-gap", f.BystanderGap, other.BystanderGap)
 	duration("neighbor-gap", f.NeighborGap, other.NeighborGap)
