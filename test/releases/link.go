@@ -101,7 +101,8 @@ func link(root, cache, scratch string, releases []release, withTree bool) (binar
 		if err != nil {
 			return "", err
 		}
-		steps = append(steps, []string{"go", "mod", "edit", "-require=" + r.module() + "@v0.0.0", "-replace=" + r.module() + "=" + dir, modfile})
+		edit := []string{"go", "mod", "edit", "-require=" + r.module() + "@v0.0.0", "-replace=" + r.module() + "=" + dir, modfile}
+		steps = append(steps, edit)
 		imports += fmt.Sprintf("%s %q\n", r.module(), "railyard/"+linked+"/"+r.module())
 		starters += fmt.Sprintf("%q: %s.Start,\n", r.name, r.module())
 	}

@@ -76,7 +76,8 @@ func (c Cell) addVisitors(p *Program) {
 		p.addFlow(Flow{From: from, To: desk, Op: Ask, Size: 64, Reply: 64, Start: start, Gap: sec, Rounds: seconds})
 		p.addFlow(Flow{From: from, To: desk, Op: Post, Size: 100, Start: start + 20*ms, Gap: sec, Rounds: seconds})
 		p.addFlow(Flow{From: from, To: desk, Op: Put, Size: 4 * KiB, Start: start + 40*ms, Gap: 5 * sec, Rounds: rare})
-		p.addFlow(Flow{From: from, To: desk, Op: Stream, Redials: true, Size: 100, Start: start + 60*ms, Gap: 5 * sec, Rounds: rare})
+		p.addFlow(Flow{From: from, To: desk, Op: Stream, Redials: true, Receipt: true, Size: 100, Start: start + 60*ms,
+			Gap: 5 * sec, Rounds: rare})
 	}
 
 	const leavesAt = cellHorizon - 15*sec

@@ -220,6 +220,9 @@ type Flow struct {
 	Connected bool
 	// Redials gives each message a stream of its own, which is then closed.
 	Redials bool
+	// Receipt has the writer wait for a byte from the reader before it closes such a stream. As in TCP, nothing else tells it that the
+	// reader has closed its end at the same moment.
+	Receipt bool
 	// InBursts gives each target its whole burst in turn, instead of one message.
 	InBursts bool
 	// Announce makes each put an upload. After an error, its writer begins again.

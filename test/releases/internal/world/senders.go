@@ -261,6 +261,9 @@ func (s *sender) writeOnce(m *history.Message) {
 	stream, err := s.Dial(context.Background(), s.address, s.w.actorName(s.To, 0))
 	if err == nil {
 		_, err = stream.Write(s.w.payload(m))
+		if err == nil && s.Receipt {
+			_, err = stream.Read(make([]byte, 1))
+		}
 		err = errors.Join(err, stream.Close())
 	}
 	if err != nil {

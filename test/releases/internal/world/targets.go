@@ -152,5 +152,8 @@ func (p *process) read(conn net.Conn, t *program.Target) {
 		p.w.received(m, nil)
 		p.work(t, m.Size)
 		p.w.done(m)
+		if p.w.Flows[m.Flow].Receipt {
+			_, _ = conn.Write(buf[:1]) // if this fails, so does the writer's read
+		}
 	}
 }
