@@ -78,8 +78,8 @@ func run(ctx context.Context, out io.Writer, restarts int, commits []string) err
 		running.Go(func() { errs[i] = trials[i].run(ctx, restarts) })
 	}
 	running.Wait()
-	for _, t := range trials {
-		errs = append(errs, t.report(out))
+	for i, t := range trials {
+		errs[i] = errors.Join(errs[i], t.report(out))
 	}
 	return errors.Join(errs...)
 }

@@ -61,7 +61,7 @@ func (t *trial) start(ctx context.Context) error {
 	listener := used.Listen(func(u use) { t.right[u.Seed] = u.Right })
 	options := nodeproc.Options{Program: t.server.program, Stderr: &t.output, Listeners: []nodeproc.Listener{listener}}
 	// An exit at once loses what is left in the mailboxes. A later one gives the actors time to touch memory that was unmapped.
-	linger := rand.N[time.Duration](2) * 20 * time.Millisecond
+	linger := time.Duration(rand.IntN(2)) * 20 * time.Millisecond
 	process, err := nodeproc.Start(ctx, role{Rails: t.rails, Linger: linger}, options)
 	if err == nil {
 		t.process = process

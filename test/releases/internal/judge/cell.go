@@ -43,14 +43,14 @@ func gaps(h *history.History, node int) (spans []span) {
 
 // checkNeighbor checks that each troubled node holds up a healthy client, subscriber or reader at most once, and only as long as it may.
 func (r *run) checkNeighbor() {
-	allowed, turns := r.allowedStall(), time.Duration(len(r.Cell.TroubledNodes()))
+	allowed, turns := r.allowedStall(), len(r.Cell.TroubledNodes())
 	usual := patience
 	if r.Cell.Shape == program.Rounds {
 		usual += program.RoundGap
 	}
 	for _, gap := range gaps(r.h, program.Neighbor) {
 		stall := gap.without(r.hubAbsence(program.Neighbor)) - usual
-		if stall > turns*allowed {
+		if stall > time.Duration(turns)*allowed {
 			r.report(Harms, "the neighbor got nothing from %v to %v", gap.from, gap.to)
 		}
 		for ; stall > 0 && turns > 0 && allowed != never; turns-- {
