@@ -42,6 +42,7 @@ func SkipBelow(t testing.TB, tier Tier) {
 	t.Helper()
 	selected := !testing.Short() && flag.Lookup("test.run").Value.String() != ""
 	if !AtLeast(t, tier) && !selected {
-		t.Skip("runs " + [...]string{Plain: "without -short", Merge: "with RAILYARD_TIER=merge", Release: "with RAILYARD_TIER=release"}[tier])
+		how := [...]string{Plain: "without -short", Merge: "with RAILYARD_TIER=merge", Release: "with RAILYARD_TIER=release"}
+		t.Skip("runs " + how[tier])
 	}
 }
