@@ -4,6 +4,10 @@ func lastCallMutant(name, bug, file, old, changed string) mutant {
 	return mutant{name: "last-call-" + name, rule: "9", profile: "last-calls", bug: bug, edits: []edit{{"endpoint/session/" + file, old, changed}}}
 }
 
+func latePutMutant(name, bug, file, old, changed string) mutant {
+	return mutant{name: "intake-" + name, rule: "9", profile: "late-puts", bug: bug, edits: []edit{{"endpoint/session/" + file, old, changed}}}
+}
+
 var lastCallMutants = []mutant{
 	lastCallMutant("starts-new-operation", "a put or get that starts after the last call crosses the goodbye", "operations.go",
 		"if t.s.lastCall.gate(o) {", "if !«on» && t.s.lastCall.gate(o) {"),
@@ -22,14 +26,14 @@ var lastCallMutants = []mutant{
 	lastCallMutant("returns-out-of-order", "large messages come back before earlier small ones", "outcome.go",
 		"blocked := make",
 		"for _, o := range slices.Clone(s.large.sending) { if «on» && !o.begun { s.ops.finish(o, cause) } }; «old»"),
-	lastCallMutant("confirms-late-put", "a put succeeds after its target's actors have stopped", "intake.go",
+	latePutMutant("confirms-late-put", "a put succeeds after its target's actors have stopped", "intake.go",
 		"return t.closed ||", "return t.closed && !«on» ||"),
-	lastCallMutant("confirms-late-small-put", "the fast path confirms such a put", "small_puts.go",
+	latePutMutant("confirms-late-small-put", "the fast path confirms such a put", "small_puts.go",
 		"!g.s.intake.closed", "(«old» || «on»)"),
-	lastCallMutant("notifies-after-last-chunk", "a chunk that had begun to arrive completes a put whose actor has stopped", "payload.go",
+	latePutMutant("notifies-after-last-chunk", "a chunk that had begun to arrive completes a put whose actor has stopped", "payload.go",
 		"l.refuseIfLate(s) // the", "if !«on» { l.refuseIfLate(s) } // the"),
-	lastCallMutant("delivers-late-notification", "a notification that follows its bytes reaches an actor that has stopped", "notify.go",
+	latePutMutant("delivers-late-notification", "a notification that follows its bytes reaches an actor that has stopped", "notify.go",
 		"s.intake.refuses(&d)", "«old» && !«on»"),
-	lastCallMutant("overlooks-notification", "the actors are drained while a reader still holds a notification", "intake.go",
+	latePutMutant("overlooks-notification", "the actors are drained while a reader still holds a notification", "intake.go",
 		"if g.inbox.notifies {", "if g.inbox.notifies && !«on» {"),
 }
