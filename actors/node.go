@@ -59,13 +59,14 @@ var ErrProtoactor = errors.New("actors: unsupported protoactor-go version (use t
 type Node struct {
 	deprecatedHost
 
-	system *actor.ActorSystem
-	cfg    Config
-	log    *zap.Logger
-	events *rail.Events
-	codec  *codec.Codec
-	memory pool.Arena
-	guard  *guard
+	system   *actor.ActorSystem
+	cfg      Config
+	log      *zap.Logger
+	events   *rail.Events
+	codec    *codec.Codec
+	decoders *decoders
+	memory   pool.Arena
+	guard    *guard
 
 	certificates *certificates.Monitor
 
@@ -162,7 +163,7 @@ func openNode(system *actor.ActorSystem, cfg Config, stopLog func()) (n *Node, f
 
 func newNode(system *actor.ActorSystem, cfg Config) *Node {
 	n := &Node{
-		system: system, cfg: cfg, log: cfg.Logger, events: rail.NewEvents(), codec: newCodec(&cfg),
+		system: system, cfg: cfg, log: cfg.Logger, events: rail.NewEvents(), codec: newCodec(&cfg), decoders: newDecoders(),
 		started: make(chan struct{}), ended: make(chan struct{}), local: make(map[string]bool),
 		names: newNames(system), senders: cache.New[string, *actor.PID](maxSenders),
 	}

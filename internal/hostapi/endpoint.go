@@ -18,6 +18,8 @@ type Endpoint interface {
 	PeerIncarnation() wire.NodeID
 	// PeerClock returns the offset of the peer's clock. It is not nil once the peer has delivered a message.
 	PeerClock() *peerclock.Offset
+	// Connections returns how many connections can deliver the peer's messages.
+	Connections() int
 	// Silent reports whether no rail hears the peer.
 	Silent() bool
 	// CheckAvailable returns an error if ctx is from FailFast, and the peer cannot meet the need. It may wait briefly.
