@@ -43,7 +43,7 @@ func (l *largeMessages) send(m *outgoing, lent bool) {
 	s := l.s
 	o := newLargeOp(s.now, s.ops.nextID(), m, lent)
 	s.channels.enqueue(m)
-	s.pacer.addLarge(len(o.Data))
+	s.pacer.addLarge(m.target, len(o.Data))
 	s.ops.addInternal(o)
 	l.sending = append(l.sending, o)
 	if !s.lastCall.gate(o) {
@@ -93,8 +93,7 @@ func (l *largeMessages) complete(o *Op) {
 	if i := slices.Index(l.sending, o); i >= 0 {
 		l.sending = slices.Delete(l.sending, i, i+1)
 	}
-	s.pacer.removeLarge(o.size())
-	if s.pacer.resume(0) {
+	if s.pacer.removeLarge(o.message().placeholder.target, o.size()) {
 		s.fx.add(Effect{Kind: Room})
 	}
 	if err := o.err(); err != nil {

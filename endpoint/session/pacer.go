@@ -10,27 +10,56 @@ const (
 // always fills it encodes megabytes that drop out of the CPU cache before they are written. This is only advice:
 // credit alone refuses messages.
 type pacer struct {
-	largeBytes uint64 // of large messages that are not done
-	paused     bool   // a sender has been advised to pause, and awaits a Room effect
+	largeBytes uint64            // of large messages that are not done
+	byTarget   map[string]uint64 // the parts of largeBytes, without zeros
+	// A sender has been advised to pause for that kind of backlog, and awaits a Room effect.
+	pausedForLarge, pausedForSmall bool
 }
 
-func (p *pacer) addLarge(bytes int) { p.largeBytes += uint64(bytes) }
+func (p *pacer) addLarge(target *Name, bytes int) {
+	if p.byTarget == nil {
+		p.byTarget = make(map[string]uint64)
+	}
+	p.largeBytes += uint64(bytes)
+	p.byTarget[target.S] += uint64(bytes)
+}
 
-func (p *pacer) removeLarge(bytes int) { p.largeBytes -= min(p.largeBytes, uint64(bytes)) }
+// removeLarge reports whether paused senders should be woken.
+func (p *pacer) removeLarge(target *Name, bytes int) (resume bool) {
+	p.largeBytes -= uint64(bytes)
+	p.byTarget[target.S] -= uint64(bytes)
+	if p.byTarget[target.S] == 0 {
+		delete(p.byTarget, target.S)
+	}
+	resume = p.pausedForLarge && p.largeBytes <= maxLargeUnsent/2
+	p.pausedForLarge = p.pausedForLarge && !resume
+	return resume
+}
 
-// pause reports whether a sender whose channel has so many unwritten bytes should wait.
-func (p *pacer) pause(unwritten int) bool {
-	ahead := p.largeBytes > maxLargeUnsent || unwritten > maxUnwritten
-	p.paused = p.paused || ahead
-	return ahead
+// causesBacklog reports whether there are too many large messages, and the target has at least half of an equal share of them.
+func (p *pacer) causesBacklog(target *Name) bool {
+	return p.largeBytes > maxLargeUnsent && 2*p.byTarget[target.S]*uint64(len(p.byTarget)) >= p.largeBytes
+}
+
+// pause reports whether a sender to the target, whose channel has so many unwritten bytes, should wait.
+func (p *pacer) pause(target *Name, unwritten int) bool {
+	switch {
+	case p.causesBacklog(target):
+		p.pausedForLarge = true
+	case unwritten > maxUnwritten:
+		p.pausedForSmall = true
+	default:
+		return false
+	}
+	return true
 }
 
 // resume reports whether paused senders should be woken, now that a channel has so many unwritten bytes left.
 func (p *pacer) resume(unwritten int) bool {
-	if !p.paused || p.largeBytes > maxLargeUnsent/2 || unwritten > maxUnwritten/4 {
+	if !p.pausedForSmall || unwritten > maxUnwritten/4 {
 		return false
 	}
-	p.paused = false
+	p.pausedForSmall = false
 	return true
 }
 
@@ -49,5 +78,5 @@ func (s *Session) Ahead(target *Name) bool {
 	if unwritten > maxUnwritten && s.lanes.home() == nil { // without a working lane, waiting would not help
 		unwritten = 0
 	}
-	return s.pacer.pause(unwritten)
+	return s.pacer.pause(target, unwritten)
 }

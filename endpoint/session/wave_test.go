@@ -114,6 +114,7 @@ func TestDroppedMessageDoesNotBlockFlush(t *testing.T) {
 			if large {
 				q.payload = make([]byte, 1<<20)
 				s.ops.addInternal(newLargeOp(0, 7, &q, false))
+				s.pacer.addLarge(q.target, q.large.size())
 			}
 			flush := &Op{Kind: Flush}
 			s.Start(0, flush)
