@@ -48,6 +48,9 @@ type rateEstimate struct {
 	// latest is the rate of the latest timed write, with its round trip, or 0.
 	latest float64
 
+	// paused is set if the next Ack ends a pause of the path, and excused if one has been left out since the latest measurement.
+	paused, excused bool
+
 	// The sample being collected.
 	since, busy time.Duration
 	bytes       uint64
@@ -80,6 +83,18 @@ func (p *Path) sampleRate(now time.Duration, n, inFlight uint64, unqueued time.D
 	p.s.priceBytes()
 }
 
+// Paused records that the peer has confirmed a silence of the path. That says nothing about its capacity, so it is not measured. Pauses
+// that follow each other or come with packet loss are part of the rate.
+func (p *Path) Paused() { p.rate.paused = !p.rate.excused && !p.lossy() }
+
+// skipPause restarts the measurements at the Ack that ends a pause, with so many bytes still in flight.
+func (p *Path) skipPause(now time.Duration, inFlight uint64) {
+	r := &p.rate
+	r.paused, r.excused = false, true
+	r.since, r.busy, r.bytes, r.area = now, 0, 0, 0
+	p.mark, p.markedAt, p.timed = p.acked+inFlight, now, 0
+}
+
 // sampleComplete reports whether the sample is large and long enough to measure the rate. delayed says that its bytes have queued.
 func (p *Path) sampleComplete(delayed bool) bool {
 	r := &p.rate
@@ -109,6 +124,7 @@ func (p *Path) applySample(sample float64, delayed bool) {
 	measuredAgain := queued && !r.probed
 	unsteady := p.lossy() && (queued || sample > r.value) // each stall refills a shaper, so a burst proves nothing
 	r.previous = r.value
+	r.excused = false
 	switch {
 	case r.limit && (measuredAgain || unsteady):
 		weight := busy / (busy + rateMemory.Seconds() + stallsAveraged*p.stall())
