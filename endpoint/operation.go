@@ -11,6 +11,7 @@ import (
 	"railyard/endpoint/session"
 	"railyard/internal/hostapi"
 	"railyard/internal/outbound"
+	"railyard/internal/sessionapi"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -104,9 +105,20 @@ func (o *operation) describe(c *rma.OpConfig) {
 	r.User = o
 	r.Kind, r.Region, r.Token, r.Offset, r.Data = opKinds[c.Kind], c.Key.Region(), c.Key.Token(), c.Offset, c.Data
 	r.Fence, r.Unhurried = c.Options.Fence, c.Options.Unhurried
+	if isBackground(c.Options) {
+		sessionapi.MarkBackground(r)
+	}
 	if c.Pieces != nil {
 		r.SetPieces(c.Pieces)
 	}
+}
+
+var onlyBackground = rma.Apply([]rma.Option{rma.Background()})
+
+// isBackground reports whether the options include rma.Background, whose field is not exported.
+func isBackground(o rma.Options) bool {
+	o.NotifyPID, o.NotifyMessage, o.Fence, o.Unhurried = nil, nil, false, false
+	return o == onlyBackground
 }
 
 // completeUnderLock completes a successful operation that no goroutine or actor waits for, as is usual for pipelined puts, while its

@@ -6,7 +6,7 @@
 //   - [Ref], a reference to memory on any node, for actors.Node.Put and Get;
 //   - [Region], from actors.Node.Register, with its [Key] and [Rights];
 //   - [Op], the handle of an operation that was started on an endpoint;
-//   - the options [Notify], [Fence] and [Unhurried];
+//   - the options [Notify], [Fence], [Background] and [Unhurried];
 //   - the messages [Put], [Get], [PutV], [GetV], [Cancel], [Flush] and [Done], inside actors;
 //   - the error values, which package actors also returns.
 //

@@ -6,7 +6,7 @@ type PID interface {
 	GetId() string
 }
 
-// Option is an option of one operation: [Fence], [Notify] or [Unhurried].
+// Option is an option of one operation: [Background], [Fence], [Notify] or [Unhurried].
 type Option func(*Options)
 
 // Options is the result of [Apply].
@@ -18,6 +18,8 @@ type Options struct {
 	Fence bool
 	// Unhurried allows a delayed acknowledgement.
 	Unhurried bool
+
+	background bool
 }
 
 // Notify delivers message to an actor on the target node once the whole put is visible there. Nothing is delivered if the put is
@@ -40,6 +42,14 @@ func fence(o *Options) { o.Fence = true }
 func Unhurried() Option { return unhurried }
 
 func unhurried(o *Options) { o.Unhurried = true }
+
+// Background marks a put or get that may be slow, such as a part of a rebuild or a prefetch. It uses the capacity that other transfers to
+// the same peer leave. If they leave none, it gets a sixteenth of what each of them gets. A later [Fence] or flush still waits for it.
+//
+// It has no effect on a put, a get or a piece of a vectored get of up to 2 KiB, or on a get from a peer that runs v0.8.0 or earlier.
+func Background() Option { return background }
+
+func background(o *Options) { o.background = true }
 
 // Apply combines options. The last Notify wins, and nil options are skipped. Without options it does not allocate.
 func Apply(opts []Option) Options {

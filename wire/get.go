@@ -7,11 +7,13 @@ type GetRequest struct {
 	Region uint64
 	Offset uint64 // absolute in the region
 	Length uint64 // bytes
+
+	flags uint8 // as parsed
 }
 
 // Append appends the frame.
 func (f *GetRequest) Append(b []byte) []byte {
-	b, head := appendHeader(b, Header{Kind: KindGetRequest})
+	b, head := appendHeader(b, Header{Kind: KindGetRequest, Flags: f.flags})
 	le.PutUint64(head[8:], uint64(f.Op))
 	copy(head[16:32], f.Token[:])
 	le.PutUint64(head[32:], f.Region)
@@ -31,6 +33,7 @@ func ParseGetRequest(h Header, head []byte) (GetRequest, error) {
 		Region: le.Uint64(head[32:]),
 		Offset: le.Uint64(head[40:]),
 		Length: le.Uint64(head[48:]),
+		flags:  h.Flags,
 	}, nil
 }
 

@@ -13,7 +13,7 @@ const (
 // activity remembers when the session last had traffic. That sets the rate of heartbeats, and how much bulk may be in flight.
 type activity struct {
 	lastWork  time.Duration // of any message or operation, in either direction
-	lastSmall time.Duration // of a small one of ours
+	lastSmall time.Duration // of a small one of ours, or of noteContended
 	lastData  time.Duration // of an Ack for more than a few small frames of the peer
 
 	// The latest small one that was not part of a flood, and its bucket if it was a message. A flood begins like a request, so once that
@@ -35,6 +35,9 @@ func (a *activity) noteSmall(now time.Duration, b *bucket) {
 	}
 	a.lastRequest, a.requester = now, b
 }
+
+// noteContended records that other transfers wait behind the bulk data in flight, or may at any time.
+func (a *activity) noteContended(now time.Duration) { a.lastSmall = now }
 
 // noteReceived records that an Ack covers so many of the peer's bytes.
 func (a *activity) noteReceived(now time.Duration, bytes int) {

@@ -45,7 +45,7 @@ type getServer struct {
 func (v *getServer) hasRoomForQuick() bool { return v.quick < min(maxQuick, v.s.cfg.PeerMaxOpen) }
 
 // handleRequest starts the reply to a GetRequest. mayBeQuick says that its connection copies payloads outside the lock.
-func (v *getServer) handleRequest(f wire.GetRequest, mayBeQuick bool) error {
+func (v *getServer) handleRequest(f wire.GetRequest, mayBeQuick, background bool) error {
 	s := v.s
 	if s.shutdown.leaving { // a busy reader would keep the session open for ever; its get ends with the Goodbye (rule 9)
 		return nil
@@ -70,9 +70,9 @@ func (v *getServer) handleRequest(f wire.GetRequest, mayBeQuick bool) error {
 		return nil
 	}
 	o := s.pool.getReply()
-	*o = Op{Kind: Serve, ID: f.Op, Offset: f.Offset, Data: data, source: region, begun: true, startedAt: s.now}
+	*o = Op{Kind: Serve, ID: f.Op, Offset: f.Offset, Data: data, source: region, begun: true, startedAt: s.now, background: background}
 	v.serving[f.Op] = o
-	if mayBeQuick && f.Length <= inlineOp && s.Has(feature.QuickGets) && v.hasRoomForQuick() {
+	if mayBeQuick && !o.large() && s.Has(feature.QuickGets) && v.hasRoomForQuick() {
 		o.reply = replyQuick
 		v.quick++
 	}

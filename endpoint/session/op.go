@@ -71,6 +71,7 @@ type Op struct {
 	// Unhurried marks a put whose completion no caller is waiting for, so the target may delay its Ack.
 	Unhurried bool
 
+	background bool // see rma.Background
 	state      opState
 	cancel     cancelState
 	reply      replyMode // of a Serve

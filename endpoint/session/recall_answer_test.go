@@ -194,9 +194,9 @@ func TestAnOlderTransferPassesAYoungerOneInTheQueue(t *testing.T) {
 	}
 	h.carryOut(0)
 	g := h.gens[0][0]
-	queued := slices.Clone(g.queue.bulk.all())
+	queued := slices.Collect(g.queue.bulk.oldest(2))
 	require.Len(t, queued, 2)
-	g.queue.bulk.reset()
+	g.queue.bulk = flowQueue{}
 	for _, o := range slices.Backward(queued) { // as if the older one had come from another lane
 		g.queue.addOp(o)
 	}

@@ -13,9 +13,6 @@ func (p *writePlan) addBulk() {
 	if g.queue.medium.len() > 0 {
 		p.addChunks(mediumOps)
 	}
-	if g.queue.unsorted > 0 {
-		g.queue.sortBulk()
-	}
 	if g.queue.bulk.len() > 0 && p.addChunks(largeOps) {
 		g.gauge.startRound(g, g.room(largeOps) <= 0, g.s.keepsShort())
 	}
@@ -47,18 +44,11 @@ func (p *writePlan) addChunks(kind sizeClass) (added bool) {
 	for other := range g.s.lanes.live() {
 		other.queue.clearPromises()
 	}
-	for i := 0; !p.full() && g.out.bulk < limit && g.out.chunks < maxChunksInFlight && skipped < maxKeyWaits; {
-		o := g.queue.opAt(kind, i)
+	q := g.queue.chunked(kind == largeOps)
+	for !p.full() && g.out.bulk < limit && g.out.chunks < maxChunksInFlight && skipped < maxKeyWaits {
+		o, f := q.next(g)
 		if o == nil {
 			break
-		}
-		if !o.hasUnsent() {
-			if i == 0 {
-				g.queue.popOp(kind).leaveQueue(g)
-			} else {
-				i++ // it is removed when it reaches the front
-			}
-			continue
 		}
 		shared := len(o.queuedOn) > 1
 		if shared && p.size >= sharedWritePlan {
@@ -66,9 +56,10 @@ func (p *writePlan) addChunks(kind sizeClass) (added bool) {
 		}
 		if other := p.leaveToFaster(o); other != nil {
 			other.wakeIfNotFull(kind)
-			i++
+			q.pass(f)
 			continue
 		}
+		entry := len(p.entries)
 		switch method, key := p.chooseTransfer(o); method {
 		case transferInStream:
 			p.addChunk(o, true)
@@ -76,17 +67,22 @@ func (p *writePlan) addChunks(kind sizeClass) (added bool) {
 			p.closeGroup()
 			p.addRDMAWrite(o, key)
 		case transferLater:
-			i++
+			q.pass(f)
 			skipped++
 			continue
 		case transferRefused:
 			continue
 		}
+		if len(p.entries) == entry { // its memory has faulted
+			continue
+		}
 		added = true
-		if shared && p.size >= maxWritePlan { // the other lanes get the remainder
-			i++
+		p.entries[entry].due = q.charge(g, f, p.entries[entry].bytes)
+		if shared && p.size >= maxWritePlan && o.hasUnsent() { // the other lanes get the remainder
+			q.pass(f)
 		}
 	}
+	q.endPlan()
 	p.closeGroup()
 	if added && g.out.bulk >= limit {
 		p.wakeOtherLanes(kind)
@@ -136,19 +132,12 @@ func (g *Generation) fasterFor(o *Op) (*Generation, uint64) {
 	return nil, 0
 }
 
-// wakeOtherLanes wakes the lanes that share the first unfinished operation. They may have left it to this lane, which is now full.
+// wakeOtherLanes wakes the lanes that have such operations queued. They may have left some to this lane, which is now full.
 func (p *writePlan) wakeOtherLanes(kind sizeClass) {
-	for i := 0; p.g.queue.opAt(kind, i) != nil; i++ {
-		o := p.g.queue.opAt(kind, i)
-		if !o.hasUnsent() {
-			continue
+	for other := range p.g.s.lanes.live() {
+		if other != p.g && other.takesData() && other.queue.chunked(kind == largeOps).len() > 0 {
+			other.wakeIfNotFull(kind)
 		}
-		for _, other := range o.queuedOn {
-			if other != p.g && other.takesData() {
-				other.wakeIfNotFull(kind)
-			}
-		}
-		return
 	}
 }
 

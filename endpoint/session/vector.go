@@ -98,7 +98,7 @@ func (t *operations) startPieces(o *Op) {
 		}
 		p := v.pieces[v.started]
 		piece := &Op{Kind: Get, ID: t.nextID(), Region: o.Region, Token: o.Token, Offset: p.Offset, Data: p.Data,
-			Place: uint32(len(v.open)), internal: &v.link, requestDue: true}
+			Place: uint32(len(v.open)), internal: &v.link, requestDue: true, background: o.background}
 		v.started++
 		v.open = append(v.open, piece)
 		o.pins++

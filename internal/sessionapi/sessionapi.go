@@ -28,3 +28,9 @@ type Core interface{ Closed() error }
 
 // Of returns the library's view of a session. Package session sets it when it is initialized.
 var Of func(Core) Session
+
+// Op is a *session.Op.
+type Op interface{ Unused() bool }
+
+// MarkBackground applies rma.Background to an operation that has yet to start. Package session sets it, as it does Of.
+var MarkBackground func(Op)

@@ -1,0 +1,185 @@
+package session
+
+import (
+	"container/heap"
+	"iter"
+)
+
+// flowQueue divides a lane among flows by start-time fair queuing. Virtual time counts the bytes that a busy flow has sent. A plan calls
+// next, and then charge or pass, until it calls endPlan.
+//
+// Invariant: a flow ends up paying only for chunks that the transport has taken, and only those advance clock. With TLS, that may be as
+// little as the first chunk of each plan.
+// Invariant: outside a plan, order and byKey hold the same flows. An empty one stays until it is due, or callers with one operation each
+// would always go first.
+type flowQueue struct {
+	order   flowHeap
+	byKey   map[flowKey]*flow
+	passing []*flow // the plan has passed over some of their operations
+	aside   []*flow // it has passed over all, so they are not in order
+	spare   *flow
+	ops     int    // in all flows
+	busy    int    // the flows that have operations
+	clock   uint64 // when a new flow is due
+	serial  uint64
+}
+
+func (q *flowQueue) len() int { return q.ops }
+
+// flowOf returns the operation's flow, which it creates if need be.
+func (q *flowQueue) flowOf(o *Op) *flow {
+	key := o.flowKey()
+	if len(q.order) > 0 && q.order[0].key == key { // the usual case needs no hash
+		return q.order[0]
+	}
+	if f := q.byKey[key]; f != nil {
+		return f
+	}
+	if q.byKey == nil {
+		q.byKey = make(map[flowKey]*flow)
+	}
+	f := q.spare
+	if f == nil {
+		f = new(flow)
+	}
+	q.spare = nil
+	q.serial++
+	*f = flow{key: key, ops: f.ops, due: q.clock, serial: q.serial}
+	q.byKey[key] = f
+	heap.Push(&q.order, f)
+	return f
+}
+
+// push adds an operation, and reports whether that begins a flow beside others that wait.
+func (q *flowQueue) push(o *Op) (joins bool) {
+	f := q.flowOf(o)
+	joins = f.ops.len() == 0 && q.ops > 0
+	f.push(o)
+	q.noteAdded(f)
+	return joins
+}
+
+func (q *flowQueue) pushFront(o *Op) {
+	f := q.flowOf(o)
+	f.ops.pushFront(o)
+	q.noteAdded(f)
+}
+
+func (q *flowQueue) noteAdded(f *flow) {
+	q.ops++
+	if f.ops.len() == 1 {
+		q.busy++
+	}
+}
+
+// next returns the operation whose turn it is on g, and its flow. It returns nil if the plan has passed over all that have bytes to send.
+func (q *flowQueue) next(g *Generation) (*Op, *flow) {
+	for len(q.order) > 0 && (q.ops > 0 || len(q.order) > 1) { // the last flow stays, since the next operation is likely to join it
+		f := q.order[0]
+		if f.passed == f.ops.len() {
+			q.removeFirst()
+			continue
+		}
+		if f.unsorted > 0 {
+			f.sort()
+		}
+		switch o := f.ops.get(f.passed); {
+		case o.hasUnsent():
+			return o, f
+		case f.passed > 0:
+			f.passed++ // it is removed when it reaches the front
+		default:
+			q.removeIfSent(g, f)
+		}
+	}
+	return nil, nil
+}
+
+// removeIfSent takes the first operation of a flow off the queue of g, if it has no more bytes to send and the plan has not passed it.
+func (q *flowQueue) removeIfSent(g *Generation, f *flow) {
+	if f.passed > 0 || f.ops.get(0).hasUnsent() {
+		return
+	}
+	f.ops.pop().leaveQueue(g)
+	q.ops--
+	if f.ops.len() == 0 {
+		q.busy--
+	}
+}
+
+// removeFirst takes the flow that is due out of the order: for the rest of the plan, or for good if it is empty.
+func (q *flowQueue) removeFirst() {
+	f := heap.Pop(&q.order).(*flow)
+	if f.ops.len() > 0 {
+		q.aside = append(q.aside, f)
+		return
+	}
+	delete(q.byKey, f.key)
+	q.spare = f
+}
+
+// pass leaves the rest of a flow's current operation out of this plan.
+func (q *flowQueue) pass(f *flow) {
+	if f.passed == 0 {
+		q.passing = append(q.passing, f)
+	}
+	f.passed++
+}
+
+// charge accounts for a planned chunk of a flow, and returns when that was due.
+func (q *flowQueue) charge(g *Generation, f *flow, bytes uint32) (due uint64) {
+	due = f.due
+	f.due += f.cost(bytes)
+	heap.Fix(&q.order, f.index)
+	q.removeIfSent(g, f)
+	return due
+}
+
+// endPlan brings back what the plan has passed over. Such a flow is served by other lanes, and saves up no share here.
+func (q *flowQueue) endPlan() {
+	for _, f := range q.passing {
+		f.passed = 0
+	}
+	for _, f := range q.aside {
+		f.due = max(f.due, q.clock)
+		heap.Push(&q.order, f)
+	}
+	clear(q.passing)
+	clear(q.aside)
+	q.passing = q.passing[:0]
+	q.aside = q.aside[:0]
+}
+
+// noteWritten advances the clock for a chunk that has been begun. The clock moves with every byte, or a succession of new flows, all due at
+// once, would starve the others.
+func (q *flowQueue) noteWritten(e *planned) {
+	q.clock = max(e.due, q.clock+uint64(e.bytes)/uint64(q.busy+1))
+}
+
+// refund undoes charge for a chunk that the transport has not taken. The latest chunk comes first.
+func (q *flowQueue) refund(e *planned) {
+	f := q.flowOf(e.op)
+	f.due = e.due
+	heap.Fix(&q.order, f.index)
+}
+
+// oldest yields up to n operations of each of up to n flows.
+func (q *flowQueue) oldest(n int) iter.Seq[*Op] {
+	return func(yield func(*Op) bool) {
+		for _, f := range q.order[:min(n, len(q.order))] {
+			for _, o := range f.ops.peek(n) {
+				if !yield(o) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// drop removes all operations from the queue of g.
+func (q *flowQueue) drop(g *Generation) {
+	for o := range q.oldest(q.ops + len(q.order)) {
+		o.leaveQueue(g)
+	}
+	*q = flowQueue{clock: q.clock, serial: q.serial}
+}

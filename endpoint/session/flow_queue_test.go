@@ -1,0 +1,127 @@
+package session
+
+import (
+	"fmt"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// lineup drives a flowQueue as a lane does, and counts the bytes that each operation gets.
+type lineup struct {
+	flowQueue
+	sent map[*Op]int
+}
+
+const lineupChunk = 64 << 10
+
+// endless stands for the memory of any operation. It is never touched.
+var endless = make([]byte, 256<<20)
+
+func putOf(size int) *Op { return &Op{Kind: Put, Data: endless[:size]} }
+
+func streamPut(stream, size int) *Op {
+	o := putOf(size)
+	o.Notify = &Message{Stream: true, Target: Inline(strconv.Itoa(stream))}
+	return o
+}
+
+func newLineup(ops ...*Op) *lineup {
+	l := &lineup{sent: make(map[*Op]int)}
+	for _, o := range ops {
+		l.push(o)
+	}
+	return l
+}
+
+// write plans so many chunks, of which the transport takes only the first. It returns that one's operation.
+func (l *lineup) write(chunks int) *Op {
+	plan := make([]planned, chunks)
+	for i := range plan {
+		o, f := l.next(nil)
+		chunk := o.take(lineupChunk)
+		plan[i] = planned{item: item{op: o, at: chunk.at, bytes: uint32(chunk.n)}, due: l.charge(nil, f, uint32(chunk.n))}
+	}
+	l.endPlan()
+	l.noteWritten(&plan[0])
+	for i := chunks - 1; i > 0; i-- {
+		l.refund(&plan[i])
+		plan[i].op.giveBack(span{at: plan[i].at, n: uint64(plan[i].bytes)})
+	}
+	l.sent[plan[0].op] += int(plan[0].bytes)
+	return plan[0].op
+}
+
+func TestFlowsShareALaneHoweverLittleTheTransportTakes(t *testing.T) {
+	for _, chunksPerPlan := range []int{1, 3, 50} {
+		first, second, smaller, stream, rebuild := putOf(256<<20), putOf(200<<20), putOf(128<<20), streamPut(1, 256<<20), putOf(256<<20)
+		rebuild.background = true
+		l := newLineup(rebuild, first, second, smaller, stream)
+		for range 10 * (3*backgroundCost + 1) {
+			l.write(chunksPerPlan)
+		}
+		const share = 10 * backgroundCost * lineupChunk
+		require.Equal(t, []int{share, 0, share, share, share / backgroundCost},
+			[]int{l.sent[first], l.sent[second], l.sent[smaller], l.sent[stream], l.sent[rebuild]})
+	}
+}
+
+func TestNewFlowIsServedAtOnceButGetsOnlyItsShare(t *testing.T) {
+	bulk, late := putOf(256<<20), putOf(128<<20)
+	l := newLineup(bulk)
+	for range 100 {
+		l.write(8)
+	}
+	require.True(t, l.push(late))
+	require.Same(t, late, l.write(8))
+	require.Same(t, bulk, l.write(8))
+}
+
+func TestShortFlowsNeitherStarveALongOneNorPileUp(t *testing.T) {
+	const callers, writes = 4, 2000
+	for name, streams := range map[string]int{"the same ones": callers, "ever new ones": writes} {
+		bulk := putOf(256 << 20)
+		l, open := newLineup(bulk), 0
+		for i, calls := 0, 0; i < writes; i++ {
+			for ; open < callers; open++ {
+				l.push(streamPut(calls%streams, lineupChunk))
+				calls++
+			}
+			if l.write(1) != bulk {
+				open--
+			}
+		}
+		require.Greater(t, l.sent[bulk]/lineupChunk, writes/(2*callers), name)
+		require.Less(t, len(l.byKey), 10*callers, name)
+	}
+}
+
+func BenchmarkChoiceOfFlow(b *testing.B) {
+	for _, flows := range []int{1, 100, 10000} {
+		b.Run(fmt.Sprint(flows, " flows"), func(b *testing.B) {
+			l := newLineup()
+			for i := range flows {
+				l.push(streamPut(i, lineupChunk))
+			}
+			for b.Loop() {
+				_, f := l.next(nil)
+				l.noteWritten(&planned{item: item{bytes: lineupChunk}, due: l.charge(nil, f, lineupChunk)})
+			}
+		})
+	}
+}
+
+func TestOnlyTheTargetsOfABacklogPause(t *testing.T) {
+	var p pacer
+	snapshots, reply, other := Inline("snapshots"), Inline("reply"), Inline("other")
+	p.addLarge(snapshots, maxLargeUnsent)
+	require.False(t, p.pause(snapshots, 0))
+	p.addLarge(reply, 1<<20)
+	require.Equal(t, []bool{true, false, false}, []bool{p.pause(snapshots, 0), p.pause(reply, 0), p.pause(other, 0)})
+	require.True(t, p.pause(other, maxUnwritten+1))
+	require.True(t, p.resume(0), "a flood does not wait for the large messages of others")
+	require.False(t, p.removeLarge(reply, 1<<20))
+	require.True(t, p.removeLarge(snapshots, maxLargeUnsent))
+	require.Empty(t, p.byTarget)
+}
