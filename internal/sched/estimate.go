@@ -51,6 +51,9 @@ type rateEstimate struct {
 	// paused is set if the next Ack ends a pause of the path, and excused if one has been left out since the latest measurement.
 	paused, excused bool
 
+	// ackWait is for how long the latest Ack has queued on its way here, and startWait that of the Ack at which the sample began.
+	ackWait, startWait time.Duration
+
 	// The sample being collected.
 	since, busy time.Duration
 	bytes       uint64
@@ -59,6 +62,15 @@ type rateEstimate struct {
 
 // stay returns the mean seconds that the bytes of the sample were in flight, by Little's law.
 func (r *rateEstimate) stay() float64 { return r.area / float64(r.bytes) }
+
+// atPeer returns the rate at which the peer has acknowledged the sample. Acks that have queued behind its data arrive closer together than
+// they were sent, and would show a rate that the path does not have.
+func (r *rateEstimate) atPeer() float64 {
+	return float64(r.bytes) / (r.busy + max(r.startWait-r.ackWait, 0)).Seconds()
+}
+
+// AckQueued records for how long the next Ack has waited behind the peer's data.
+func (p *Path) AckQueued(wait time.Duration) { p.rate.ackWait = wait }
 
 // sampleRate records n acknowledged bytes, and applies the sample if it is complete. unqueued is the longest that a byte stays in flight
 // on a path without a queue.
@@ -74,8 +86,12 @@ func (p *Path) sampleRate(now time.Duration, n, inFlight uint64, unqueued time.D
 	queuedAtHost := sample < r.value*tolerance && p.backlog() > inFlight+uint64(hostQueueFlights*sample*unqueued.Seconds())
 	delayed = delayed || queuedAtHost
 	p.evidence.addData(r.busy, r.bytes, delayed)
+	if sample > r.value {
+		sample = max(r.value, r.atPeer())
+	}
 	p.applySample(sample, delayed)
 	r.busy, r.bytes, r.area = 0, 0, 0
+	r.startWait = r.ackWait
 	// The sample replaces a train, but a degraded path gets too little data to show a repair.
 	if t := &p.probe; !t.running && !p.degraded.holds {
 		t.at, t.traffic, t.sent = now, p.s.traffic, p.s.sent

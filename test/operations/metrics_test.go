@@ -103,6 +103,7 @@ func TestMetricsFollowTheWork(t *testing.T) {
 			"operations_open": 0, "regions": 1, "regions_limit": 7, "endpoints": 1, "window_bytes": 256 << 10, "window_full_total": 0})
 		x.positive(t, "messages_total out", `messages_total "in"`, "bytes_total out", `bytes_total "in"`, "rail_bytes_total out",
 			`rail_bytes_total "in"`, "message_seconds_sum", "rail_round_trip_seconds", "build_info", "start_time_seconds")
+		assert.InEpsilon(t, 2*linkRate, x.sum(t, "rail_rate_bytes_per_second"), 0.5, "with bulk both ways")
 
 		key := p.region(1)
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Millisecond)
@@ -115,7 +116,7 @@ func TestMetricsFollowTheWork(t *testing.T) {
 		require.ErrorIs(t, p.peers[0].Put(t.Context(), region.Key(), 0, make([]byte, putSize)), rma.ErrRevoked)
 		x.equal(t, map[string]float64{"operations_total canceled": 1, "operations_total refused": 1, "operations_total completed": 2 * rounds})
 
-		for range 40 { // in one direction, since Acks that wait behind the peer's data arrive in bunches, and overstate the rate
+		for range 40 {
 			require.NoError(t, p.peers[0].Put(t.Context(), key, 0, make([]byte, putSize)))
 		}
 		assert.InEpsilon(t, 2*linkRate, x.sum(t, "rail_rate_bytes_per_second"), 0.25)
