@@ -8,6 +8,7 @@ import (
 
 	"railyard/bench/internal/bars"
 	"railyard/bench/internal/cell"
+	"railyard/bench/internal/plot"
 )
 
 // The curve: bandwidth of puts over their size, each size the double of the one before.
@@ -68,7 +69,7 @@ func (c *curve) measure(ctx context.Context, b *bars.Books, o bars.Options) ([]b
 			Raw: known(b.Value(side(raw, curveSpec(size)), bars.Bandwidth)), Step: known(b.Ratio(here, before, bars.Bandwidth))})
 	}
 	if c.svg != "" {
-		if err := sizesChart(points).save(c.svg); err != nil {
+		if err := sizesChart(points).Save(c.svg); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -79,18 +80,18 @@ func (c *curve) measure(ctx context.Context, b *bars.Books, o bars.Options) ([]b
 	return []bars.Line{line}, points, nil
 }
 
-func sizesChart(points []point) chart {
-	c := chart{title: "Bandwidth of puts by their size, one rail over loopback", unit: "MB/s", label: func(i int) string {
+func sizesChart(points []point) plot.Chart {
+	c := plot.Chart{Title: "Bandwidth of puts by their size, one rail over loopback", Unit: "MB/s", Label: func(i int) string {
 		if i%3 != 0 {
 			return ""
 		}
 		return cell.Bytes(points[i].Size)
 	}}
-	mine, theirs := series{name: "Railyard", color: ourColor}, series{name: "raw TCP", color: theirColor}
+	mine, theirs := plot.Series{Name: "Railyard", Color: plot.OurColor}, plot.Series{Name: "raw TCP", Color: plot.TheirColor}
 	for _, p := range points {
-		c.xs, mine.values, theirs.values = append(c.xs, float64(p.Size)), append(mine.values, p.Ours), append(theirs.values, p.Raw)
+		c.Xs, mine.Values, theirs.Values = append(c.Xs, float64(p.Size)), append(mine.Values, p.Ours), append(theirs.Values, p.Raw)
 	}
-	c.series = []series{mine, theirs}
+	c.Series = []plot.Series{mine, theirs}
 	return c
 }
 

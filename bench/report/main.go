@@ -31,7 +31,7 @@ func program() bars.Program {
 			if err != nil {
 				return err
 			}
-			return c.save(callersSVG)
+			return c.Save(callersSVG)
 		},
 	}
 }

@@ -34,7 +34,7 @@ func TestCurve(t *testing.T) {
 	assert.True(t, curveLine(points).OK)
 	points[3].Step = 0
 	assert.False(t, curveLine(points).OK, "a size that failed is a cliff")
-	svg := sizesChart(points).svg()
+	svg := sizesChart(points).SVG()
 	assert.Equal(t, 2, strings.Count(svg, "<path d=\"M"))
 	assert.Contains(t, svg, "8 B")
 	assert.NotContains(t, svg, "NaN")
@@ -49,8 +49,8 @@ func TestCallersChartNeedsItsRows(t *testing.T) {
 	}
 	c, err := callersChart(lines)
 	require.NoError(t, err)
-	assert.Equal(t, 4, strings.Count(c.svg(), `<path d="M`))
-	assert.NotContains(t, c.svg(), "NaN")
+	assert.Equal(t, 4, strings.Count(c.SVG(), `<path d="M`))
+	assert.NotContains(t, c.SVG(), "NaN")
 	_, err = callersChart(nil)
 	require.ErrorContains(t, err, "put4k x1")
 }
