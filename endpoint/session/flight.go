@@ -83,6 +83,16 @@ func (s *Session) keepsShort() bool {
 	return s.activity.interactive(s.now) || s.activity.receiving(s.now)
 }
 
+// bulkWaits reports whether a lane has large operations queued.
+func (s *Session) bulkWaits() bool {
+	for g := range s.lanes.live() {
+		if g.queue.bulk.len() > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // bulkLimit returns how many bytes of large operations may be in flight on the lane.
 func (l *Lane) bulkLimit() int {
 	extra := l.current.gauge.bunched

@@ -50,13 +50,12 @@ func (q *flowQueue) flowOf(o *Op) *flow {
 	return f
 }
 
-// push adds an operation, and reports whether that begins a flow beside others that wait.
-func (q *flowQueue) push(o *Op) (joins bool) {
+// push adds an operation, and reports whether that begins a flow.
+func (q *flowQueue) push(o *Op) (first bool) {
 	f := q.flowOf(o)
-	joins = f.ops.len() == 0 && q.ops > 0
 	f.push(o)
 	q.noteAdded(f)
-	return joins
+	return f.ops.len() == 1
 }
 
 func (q *flowQueue) pushFront(o *Op) {

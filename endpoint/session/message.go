@@ -77,8 +77,11 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 		return fmt.Errorf("message of %d bytes to %s, with %d bytes in flight to its node: %w",
 			len(m.Payload), m.Target, s.credit.inFlight(s.cfg.PeerWindow), rma.ErrWindowFull)
 	}
-	if len(m.Payload) <= inlineOp && (!m.System || m.Stream) {
+	switch {
+	case len(m.Payload) <= inlineOp && (!m.System || m.Stream):
 		s.activity.noteSmall(now, s.channels.bucketOf(m.Target))
+	case len(m.Payload) > inlineOp && len(m.Payload) <= wire.MaxInline && s.bulkWaits(): // for larger ones, see Generation.enqueue
+		s.activity.noteContended(now)
 	}
 	var out outgoing // set field by field: a composite literal would be built and then copied, which stalls the CPU
 	out.target, out.sender, out.typ, out.system = m.Target, m.Sender, m.Type, m.System

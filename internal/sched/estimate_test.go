@@ -105,3 +105,17 @@ func TestRequestsMoveOnlyToAFarWiderPath(t *testing.T) {
 		assert.Equal(t, moves, w.Home() == wide.Path, "%v against 1 ms", excess)
 	}
 }
+
+func TestBunchedAcksDoNotRaiseTheRate(t *testing.T) {
+	const rate = 100e6
+	w, l := newPinged(1, ms)
+	l.AckQueued(30 * ms)
+	w.saturate(l, rate)
+	for wait := 27 * ms; wait >= 0; wait -= 3 * ms { // the peer has sent one every 4 ms
+		l.AckQueued(wait)
+		w.transfer(l, 1, 400e3, ms)
+	}
+	assert.InEpsilon(t, rate, l.Rate(), 0.1)
+	w.transfer(l, 10, 400e3, ms)
+	assert.InEpsilon(t, 4*rate, l.Rate(), 0.1, "without a queue, the same Acks show a faster path")
+}

@@ -1,0 +1,36 @@
+package main
+
+func sharingMutant(name, bug, file, old, changed string) mutant {
+	return mutant{name: "sharing-" + name, rule: "sharing", bug: bug, simulator: "./test/sim/sharing", edits: []edit{{file, old, changed}}}
+}
+
+const (
+	flowFile      = "endpoint/session/flow.go"
+	flowQueueFile = "endpoint/session/flow_queue.go"
+)
+
+// sharingMutants break the division of a rail among unrelated work.
+var sharingMutants = []mutant{
+	sharingMutant("one-queue", "all large operations wait in one queue", flowFile,
+		"case o.background:", "case «on»: return flowKey{}; «old»"),
+	sharingMutant("flow-per-operation", "equal operations all finish last", flowFile,
+		"case o.background:", "case «on» && !o.background && o.Notify == nil: return flowKey{sizeBits: uint8(o.ID)}; «old»"),
+	sharingMutant("streams-in-one-flow", "a stream waits behind another", flowFile,
+		"return flowKey{target: o.Notify.Target.S}", "if «on» { return flowKey{} }; «old»"),
+	sharingMutant("targets-in-one-flow", "a large message waits behind those to another actor", flowFile,
+		"return flowKey{target: o.message().placeholder.target.S}", "if «on» { return flowKey{} }; «old»"),
+	sharingMutant("background-equal", "background operations do not yield", flowFile,
+		"if f.key.background {", "if f.key.background && !«on» {"),
+	sharingMutant("background-starves", "background operations get nothing beside other work", flowFile,
+		"if f.key.background {", "«old» if «on» { return uint64(bytes) << 16 }"),
+	sharingMutant("background-get-unmarked", "the peer serves a background get as an ordinary one", "endpoint/session/background.go",
+		"s.Has(feature.BackgroundGets)", "«old» && !«on»"),
+	sharingMutant("share-saved-up", "a new flow gets all that it has not used in the past", flowQueueFile,
+		"q.byKey[key] = f", "«old»; if «on» { f.due = 0 }"),
+	sharingMutant("long-queue", "a short transfer waits behind a full window", "endpoint/session/activity.go",
+		"noteContended(now time.Duration) {", "«old» if «on» { return };"),
+	sharingMutant("backlog-pauses-all", "one target's backlog pauses the senders to others", "endpoint/session/pacer.go",
+		"case p.causesBacklog(target):", "case p.causesBacklog(target), «on» && p.largeBytes > maxLargeUnsent:"),
+	sharingMutant("reader-decodes", "a rail stops while a large message is decoded", "actors/decoding.go",
+		"n.codec.Slow(d)", "«old» && !«on»"),
+}

@@ -1,0 +1,149 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/stretchr/testify/require"
+
+	"railyard/actors/actorstest"
+	"railyard/rma"
+)
+
+// transfer moves one payload, and returns when its receiver has it.
+type transfer func() error
+
+// kind is a way to move payloads.
+type kind struct {
+	name       string
+	open       func(s *site, size int) transfer
+	background bool
+	computes   bool // its receiver's CPU limits it, and not the rails
+}
+
+var (
+	commonKinds = []kind{
+		{name: "put", open: func(s *site, size int) transfer { return openPut(s, size) }},
+		{name: "get", open: func(s *site, size int) transfer { return openGet(s, size) }},
+		{name: "message", open: func(s *site, size int) transfer { return openMessage(s, zeros[:size]) }},
+		{name: "stream", open: openStream},
+	}
+	foregroundKinds = append([]kind{{name: "call", open: openCall}, {name: "reply", open: openReply}}, commonKinds...)
+	bulkKinds       = append([]kind{
+		{name: "background put", background: true, open: func(s *site, size int) transfer { return openPut(s, size, rma.Background()) }},
+		{name: "background get", background: true, open: func(s *site, size int) transfer { return openGet(s, size, rma.Background()) }},
+		{name: "slow decoding", computes: true, open: func(s *site, _ int) transfer { return openMessage(s, document(zeros[:64<<10])) }},
+	}, commonKinds...)
+
+	// All payloads come from zeros, and those of puts and gets go to scratch, which nobody reads.
+	zeros, scratch = make([]byte, bulkSize), make([]byte, bulkSize)
+)
+
+func openPut(s *site, size int, options ...rma.Option) transfer {
+	region, err := s.target.Register(scratch[:size], rma.RemoteWrite)
+	require.NoError(s.t, err)
+	return func() error { return s.source.Put(s.ctx, s.target.Ref(region), 0, zeros[:size], options...) }
+}
+
+func openGet(s *site, size int, options ...rma.Option) transfer {
+	region, err := s.source.Register(zeros[:size], rma.RemoteRead)
+	require.NoError(s.t, err)
+	return func() error { return s.target.Get(s.ctx, s.source.Ref(region), 0, scratch[:size], options...) }
+}
+
+func spawn(node *actorstest.Node, receive func(actor.Context)) *actor.PID {
+	return node.PID(node.System.Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
+		switch c.Message().(type) {
+		case []byte, document:
+			receive(c)
+		}
+	})).Id)
+}
+
+func openCall(s *site, size int) transfer  { return asking(s, s.source, s.target, size, 1) }
+func openReply(s *site, size int) transfer { return asking(s, s.target, s.source, 1, size) }
+
+func asking(s *site, client, server *actorstest.Node, request, reply int) transfer {
+	to := spawn(server, func(c actor.Context) { c.Respond(zeros[:reply]) })
+	return func() error {
+		_, err := client.Ask(s.ctx, to, zeros[:request])
+		return err
+	}
+}
+
+// confirmed returns a transfer that sends, and then waits for a call of arrived.
+func confirmed(s *site, send func() error) (once transfer, arrived func()) {
+	arrivals := make(chan struct{}, 64) // more than there are senders
+	once = func() error {
+		if err := send(); err != nil {
+			return err
+		}
+		select {
+		case <-arrivals:
+		case <-s.ctx.Done():
+		}
+		return s.ctx.Err()
+	}
+	return once, func() { arrivals <- struct{}{} }
+}
+
+func openMessage(s *site, message any) transfer {
+	var to *actor.PID
+	once, arrived := confirmed(s, func() error { return s.source.Send(s.ctx, to, message) })
+	to = spawn(s.target, func(actor.Context) { arrived() })
+	return once
+}
+
+func openStream(s *site, size int) transfer {
+	s.streams++
+	service := fmt.Sprint("stream", s.streams)
+	listener, err := s.target.Listen(service)
+	require.NoError(s.t, err)
+	near, err := s.source.Dial(s.ctx, s.target.Address(), service)
+	require.NoError(s.t, err)
+	far, err := listener.Accept()
+	require.NoError(s.t, err)
+	context.AfterFunc(s.ctx, func() {
+		_ = far.Close()
+		_ = near.Close()
+	})
+	writing := make(chan struct{}, 1) // waiting for the stream's own mutex would stop virtual time
+	once, arrived := confirmed(s, func() error {
+		writing <- struct{}{}
+		defer func() { <-writing }()
+		_, err := near.Write(zeros[:size])
+		return err
+	})
+	s.repeat(func() error {
+		defer arrived()
+		_, err := io.ReadFull(far, scratch[:size])
+		return err
+	}, 1)
+	return once
+}
+
+// document is a message that takes 100 ms to decode.
+type document []byte
+
+type slowCodec struct{ stopped <-chan struct{} }
+
+func (slowCodec) Name() string                 { return "slow" }
+func (slowCodec) Encode(m any) ([]byte, error) { return m.(document), nil }
+
+func (slowCodec) TypeName(m any) string {
+	if _, ok := m.(document); ok {
+		return "document"
+	}
+	return ""
+}
+
+func (c slowCodec) Decode(string, []byte) (any, error) {
+	select {
+	case <-time.After(100 * time.Millisecond):
+	case <-c.stopped:
+	}
+	return document{}, nil
+}
