@@ -72,11 +72,29 @@ func (s *Server) Accept(ctx context.Context, conn rail.Conn, device string) (err
 	}
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
+	in.awaitReady(ctx)
 	e, code, reason := in.findOrOpenSession(ctx)
 	if code != wire.RefusalCode_OK {
 		return in.refuse(code, reason)
 	}
 	return in.join(ctx, e)
+}
+
+// tooEarly reports whether this node is starting, and the dialer cannot know that.
+func (in *incoming) tooEarly() bool {
+	return in.node.starting() && !in.features().Has(feature.Starting)
+}
+
+// readyCheck is how often a handshake that waits looks whether the node has started.
+const readyCheck = 50 * time.Millisecond
+
+// awaitReady delays the refusal of a dialer that is too early, for half of its time. After many quick refusals it would back off for
+// seconds, and connect that much later than the node is ready.
+func (in *incoming) awaitReady(ctx context.Context) {
+	until := in.greetedAt + in.server.cfg.Timeout/2
+	for in.tooEarly() && in.dir.ByAddress(in.hello.GetNode()) == nil && in.node.Now() < until && ctx.Err() == nil {
+		time.Sleep(readyCheck)
+	}
 }
 
 // sessionID returns the session that the Hello names. Package wire has checked its length.
@@ -179,7 +197,7 @@ func (in *incoming) findOrOpenSession(ctx context.Context) (Endpoint, wire.Refus
 			}
 			return named, wire.RefusalCode_OK, ""
 		case session.Opens:
-			if in.node.starting() && !in.features().Has(feature.Starting) { // it has ignored the mark, and keeps its messages meanwhile
+			if in.tooEarly() { // it keeps its messages meanwhile
 				return nil, wire.RefusalCode_BUSY, "this node is starting"
 			}
 			if reason := in.memoryRefusal(); reason != "" {
