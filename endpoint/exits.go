@@ -49,8 +49,12 @@ func (e *Endpoint) checkForRefusals() {
 			e.sleepUntil(e.m.now() + exitInterval)
 		}
 		for e.silent() {
-			_, err := e.findPeer(e.address)
-			e.inspect(func() { e.outbox.Peer().Checked(e.m.now(), outcomeOfError(err)) })
+			found, err := e.findPeer(e.address)
+			outcome := outcomeOfError(err)
+			if found.Starting { // the next process, which no rail has reached yet
+				outcome = presence.Declined
+			}
+			e.inspect(func() { e.outbox.Peer().Checked(e.m.now(), outcome) })
 			e.endIfGone(err)
 			if !e.sleepUntil(e.m.now() + exitInterval) {
 				return
