@@ -8,17 +8,18 @@ import (
 
 // Operations that are sent in chunks form flows, which get equal shares of a lane (flow_queue.go). Within a flow the oldest goes first.
 //
-// A stream is a flow, and so are the large messages to one actor, because the peer can use those only in order. Background operations are
-// one flow. The rest form one for each power of two in size. So none waits for another of more than twice its size, and equal ones finish
-// in turn. If each were a flow of its own, they would all finish last.
+// A stream is a flow, and background operations are one. The rest form one for each power of two in size. So none waits for another of
+// more than twice its size, and equal ones finish in turn. If each were a flow of its own, they would all finish last. Messages that are
+// part of an actor's backlog form a second flow of their size, so that calls to other actors pass them.
 
 // backgroundCost is what each byte of a background operation counts. With no share at all, a fence or a shutdown might wait for ever.
 const backgroundCost = 16
 
-// flowKey identifies a flow. One of its fields is set.
+// flowKey identifies a flow.
 type flowKey struct {
 	target     string
 	sizeBits   uint8
+	backlog    bool
 	background bool
 }
 
@@ -28,10 +29,8 @@ func (o *Op) flowKey() flowKey {
 		return flowKey{background: true}
 	case o.Notify != nil && o.Notify.Stream:
 		return flowKey{target: o.Notify.Target.S}
-	case o.Kind == LargeMessage && o.message().placeholder.target.Interned(): // a reply's target is not, being new for each request
-		return flowKey{target: o.message().placeholder.target.S}
 	}
-	return flowKey{sizeBits: uint8(bits.Len(uint(o.size() - 1)))}
+	return flowKey{sizeBits: uint8(bits.Len(uint(o.size() - 1))), backlog: o.Kind == LargeMessage && o.message().backlog}
 }
 
 // flow is the part of a lane's queue that has one key.

@@ -27,6 +27,7 @@ type largeMessage struct {
 	placeholder outgoing
 	lent        bool // Message.Lent
 	reported    bool // it has been reported as undelivered
+	backlog     bool // twice its size was on the way to its target when it was sent
 }
 
 func (o *Op) message() *largeMessage { return o.internal.message }
@@ -43,6 +44,7 @@ func (l *largeMessages) send(m *outgoing, lent bool) {
 	s := l.s
 	o := newLargeOp(s.now, s.ops.nextID(), m, lent)
 	s.channels.enqueue(m)
+	o.message().backlog = s.pacer.byTarget[m.target.S] >= 2*uint64(len(o.Data))
 	s.pacer.addLarge(m.target, len(o.Data))
 	s.ops.addInternal(o)
 	l.sending = append(l.sending, o)

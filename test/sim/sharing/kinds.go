@@ -21,6 +21,8 @@ type kind struct {
 	name       string
 	open       func(s *site, size int) transfer
 	background bool
+	continuous bool // transfers to different receivers share the rails, like TCP connections
+	backlog    bool // it is many messages of the foreground's size
 	computes   bool // its receiver's CPU limits it, and not the rails
 }
 
@@ -29,12 +31,13 @@ var (
 		{name: "put", open: func(s *site, size int) transfer { return openPut(s, size) }},
 		{name: "get", open: func(s *site, size int) transfer { return openGet(s, size) }},
 		{name: "message", open: func(s *site, size int) transfer { return openMessage(s, zeros[:size]) }},
-		{name: "stream", open: openStream},
+		{name: "stream", open: openStream, continuous: true},
 	}
 	foregroundKinds = append([]kind{{name: "call", open: openCall}, {name: "reply", open: openReply}}, commonKinds...)
 	bulkKinds       = append([]kind{
 		{name: "background put", background: true, open: func(s *site, size int) transfer { return openPut(s, size, rma.Background()) }},
 		{name: "background get", background: true, open: func(s *site, size int) transfer { return openGet(s, size, rma.Background()) }},
+		{name: "backlog", backlog: true, open: func(s *site, size int) transfer { return openMessage(s, zeros[:size]) }},
 		{name: "slow decoding", computes: true, open: func(s *site, _ int) transfer { return openMessage(s, document(zeros[:64<<10])) }},
 	}, commonKinds...)
 
@@ -76,7 +79,7 @@ func asking(s *site, client, server *actorstest.Node, request, reply int) transf
 
 // confirmed returns a transfer that sends, and then waits for a call of arrived.
 func confirmed(s *site, send func() error) (once transfer, arrived func()) {
-	arrivals := make(chan struct{}, 64) // more than there are senders
+	arrivals := make(chan struct{}, maxDepth)
 	once = func() error {
 		if err := send(); err != nil {
 			return err

@@ -17,6 +17,8 @@ const (
 	longQueue  = 40 * time.Millisecond
 	// saturating is the least size at which a few operations at a time can fill the rails.
 	saturating = 256 << 10
+	// maxDepth is the number of messages in a backlog.
+	maxDepth = 16
 )
 
 // thresholds are the sizes at which the library changes how it sends: packed, urgent, inline, the least and the largest chunk.
@@ -54,7 +56,7 @@ type figures struct {
 	alone, median, worst time.Duration
 	// The parts of totalRate that the bulk gets alone, and that each gets at full speed.
 	bulkAlone, bulk, foreground float64
-	// turns is the mean time at which equal puts finish, as a part of the last one's.
+	// turns is the mean time at which equal transfers finish, as a part of the last one's.
 	turns float64
 }
 
@@ -66,16 +68,26 @@ func (f figures) String() string {
 func (c scenario) run(t *testing.T) (got figures) {
 	s := newSite(t, c.rails, c.delay)
 	defer s.stop()
-	got.turns = s.turns()
+	if !c.foreground.continuous {
+		got.turns = s.turns(c.foreground)
+	}
 	transfer := c.foreground.open(s, c.size)
 	got.alone, _ = s.time(transfer)
 	time.Sleep(3 * time.Second) // the session forgets the foreground
-	s.repeat(c.bulk.open(s, bulkSize), 2)
+	if size := max(c.size, 64<<10); c.bulk.backlog {
+		s.repeat(c.bulk.open(s, size), maxDepth)
+		time.Sleep(seconds(4 * float64(size) / totalRate)) // until its first messages, which are no backlog, have arrived
+	} else {
+		s.repeat(c.bulk.open(s, bulkSize), 2)
+	}
 	time.Sleep(30 * time.Millisecond)
 	got.bulkAlone = s.load(50 * time.Millisecond)
 	got.median, got.worst = s.time(transfer)
-	if c.size >= saturating && !c.bulk.computes {
+	if c.size >= saturating && !c.bulk.computes && !c.bulk.backlog { // two backlogs of one size finish in turn
 		period := seconds(12 * float64(max(c.size, 1<<20)) / totalRate)
+		if c.bulk.background {
+			period *= 6 // its share is less than one transfer in twelve
+		}
 		count := s.repeat(transfer, 8)
 		time.Sleep(period / 4)
 		for first := count.Load(); count.Load() == first; {
@@ -100,11 +112,11 @@ func (c scenario) judge(got figures) string {
 	case got.median > fair+shortQueue || got.worst > fair+longQueue:
 		return "the foreground waits behind the bulk"
 	case got.turns > 0.75:
-		return "equal puts do not finish in turn"
+		return "equal transfers do not finish in turn"
 	case c.bulk.computes:
 	case got.bulkAlone < 0.85:
 		return "the bulk does not fill idle rails"
-	case c.size < saturating:
+	case c.size < saturating, c.bulk.backlog:
 	case got.foreground < share:
 		return "the foreground gets less than its share"
 	case got.bulk < bulkShare:

@@ -83,14 +83,15 @@ func (s *site) load(period time.Duration) float64 {
 	return float64(s.inbound.Stats().BytesIn-before) / period.Seconds() / totalRate
 }
 
-// turns starts equal puts together, and returns figures.turns.
-func (s *site) turns() float64 {
+// turns starts equal transfers together, each to a receiver of its own, and returns figures.turns.
+func (s *site) turns(k kind) float64 {
 	const count = 8
-	put, start := openPut(s, 2<<20), time.Now()
+	start := time.Now()
 	var sum atomic.Int64
 	for range count {
+		once := k.open(s, 2<<20)
 		s.workers.Go(func() {
-			assert.NoError(s.t, put())
+			assert.NoError(s.t, once())
 			sum.Add(int64(time.Since(start)))
 		})
 	}
