@@ -86,6 +86,17 @@ func (j *decodeJob) run() {
 	}
 }
 
+// awaitDecoding holds the reader for messages that a relay has taken. They have no place in a mailbox until they are decoded, so a message
+// or a stop that follows a Flush would pass them.
+func (p *posting) awaitDecoding(messages []any) {
+	for _, m := range messages {
+		if placeholder := local.DecodingIn(m); placeholder != nil {
+			p.start()
+			<-placeholder.Done()
+		}
+	}
+}
+
 // holdCredit keeps the credit of replies until they are decoded. No mailbox holds it, and their callers may have given up.
 func (p *posting) holdCredit(of []*session.Delivery, replies []any) {
 	for i, d := range of {

@@ -124,7 +124,14 @@ func TestLargeMessagesAreDecodedInOrderOutsideTheReader(t *testing.T) {
 				for _, m := range []document{largeDocument(0), largeDocument(garbled), largeDocument(bound), {3}} {
 					s.client.System.Root.Send(to, m)
 				}
-				s.requireFreeRails(t)
+				if name == "default" || name == "batched" {
+					s.requireFreeRails(t)
+				} else { // these hold no placeholder, so Flush waits for the decoding
+					peer, err := s.client.Connect(t.Context(), s.server.Address())
+					require.NoError(t, err)
+					require.NoError(t, peer.Flush(t.Context()))
+					require.Len(t, got, 4)
+				}
 				require.Equal(t, []byte{0, 1, 2, 3}, []byte{<-got, <-got, <-got, <-got})
 				require.ErrorIs(t, <-lost, actors.ErrBadPayload)
 			})

@@ -77,6 +77,7 @@ func (p *posting) post() {
 	}
 	l, to := n.inlets.Admit(p.from, of, messages)
 	if !to.Prompt() {
+		p.awaitDecoding(messages)
 		return
 	}
 	defer l.Posted(len(of))
