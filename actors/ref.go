@@ -152,6 +152,9 @@ func (n *Node) connectToIncarnation(ctx context.Context, ref *rma.RefFields) (*e
 		case ctx.Err() != nil:
 			return nil, fmt.Errorf("%w: %w", rma.ErrCanceled, ctx.Err())
 		case e.Err() == nil:
+			if get, ok := errors.AsType[*rma.OpError](err); ok {
+				err = get.Err // the caller has made no such get
+			}
 			return nil, err
 		}
 		select {

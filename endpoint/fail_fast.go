@@ -21,7 +21,7 @@ var errDeclining = fmt.Errorf("the peer is silent, and turns new connections awa
 func (h hostView) CheckAvailable(ctx context.Context, need hostapi.Need) error {
 	e := h.e
 	if hostapi.WaiterOf(ctx) != presence.FailFast || ctx.Err() != nil {
-		return nil
+		return nil //nolint:nilerr // the operation reports that its context has ended, with its own outcome
 	}
 	if err := e.checkExit(ctx); err != nil {
 		return err

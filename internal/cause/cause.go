@@ -1,4 +1,5 @@
-// Package cause makes errors state their true cause. Above all, it keeps the library's own contexts and sockets out of those that callers see.
+// Package cause makes errors state their true cause. Above all, it keeps the library's own contexts and sockets out of those that
+// callers see.
 //
 // The library uses contexts for its own time limits and cancellations, such as that of a dial. A caller would take their errors for the
 // end of its own context, and a retry loop would stop. Likewise, it would take the io.EOF of a rail's socket for the end of its stream.

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// A node forgets an absence once it has not looked for Limits.Outage. While a sender waits for one dead peer, the others would be forgotten,
-// and hold it up again. So the node follows a peer that has held up a sender: it keeps looking, just often enough.
+// A node forgets an absence once it has not looked for Limits.Outage. While a sender waits for one dead peer, the others would be
+// forgotten, and hold it up again. So the node follows a peer that has held up a sender: it keeps looking, just often enough.
 
 const (
 	// followFor is how long a peer is followed after the last search for it.

@@ -21,8 +21,9 @@ const (
 	TurnedAway
 	// Goodbye means that the peer has ended the session.
 	Goodbye
-	// InSetup means that the peer holds messages back until its application is ready, and SetUp that it has stopped doing so.
+	// InSetup means that the peer holds messages back until its application is ready.
 	InSetup
+	// SetUp means that it has stopped doing so.
 	SetUp
 
 	leavingEvents = Announced | Marked | Closing | TurnedAway

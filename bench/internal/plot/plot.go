@@ -31,7 +31,10 @@ type Series struct {
 }
 
 // The colors of Railyard and of what it is compared with.
-const OurColor, TheirColor = "#0b6e4f", "#b8480d"
+const (
+	OurColor   = "#0b6e4f"
+	TheirColor = "#b8480d"
+)
 
 // Save writes the chart to a file.
 func (c Chart) Save(file string) error {

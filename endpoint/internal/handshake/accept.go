@@ -88,10 +88,10 @@ func (in *incoming) tooEarly() bool {
 // readyCheck is how often a handshake that waits looks whether the node has started.
 const readyCheck = 50 * time.Millisecond
 
-// awaitReady delays the refusal of a dialer that is too early, for half of its time. After many quick refusals it would back off for
+// awaitReady delays the refusal of a dialer that is too early, for most of its time. After many quick refusals it would back off for
 // seconds, and connect that much later than the node is ready.
 func (in *incoming) awaitReady(ctx context.Context) {
-	until := in.greetedAt + in.server.cfg.Timeout/2
+	until := in.greetedAt + in.server.cfg.Timeout*9/10
 	for in.tooEarly() && in.dir.ByAddress(in.hello.GetNode()) == nil && in.node.Now() < until && ctx.Err() == nil {
 		time.Sleep(readyCheck)
 	}

@@ -25,7 +25,8 @@ func main() {
 
 // check runs the fixed examples, and then every sequence of a length.
 func check(length int) (sequences int, err error) {
-	for _, examples := range []func() error{checkSessions, checkRemovals, checkAddresses, checkEviction, checkFollowing, checkFollowedCrowd} {
+	all := []func() error{checkSessions, checkRemovals, checkAddresses, checkEviction, checkFollowing, checkFollowedCrowd}
+	for _, examples := range all {
 		if err := examples(); err != nil {
 			return 0, err
 		}
