@@ -103,7 +103,7 @@ func TestOnlyTheNodeThatAnswersSetupConnects(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			aroundSetup(t, func(t *testing.T, c *actorstest.Cluster, restart func(func(*actors.Node))) {
 				registry := serving(c.Node(1), func(ctx actor.Context, ref []byte) {
-					time.Sleep(10 * time.Second)
+					time.Sleep(3 * time.Second)
 					relay(t, ctx, c.Node(2), ref)
 				})
 				var waiting []*actor.Future
@@ -113,8 +113,8 @@ func TestOnlyTheNodeThatAnswersSetupConnects(t *testing.T) {
 					}
 					region, err := n.Register(make([]byte, 8), rma.RemoteRead)
 					require.NoError(t, err)
-					require.NoError(t, errorOf(n.Ask(within(t, 11*time.Second), registry, []byte(n.Ref(region)))))
-					time.Sleep(5 * time.Second)
+					require.NoError(t, errorOf(n.Ask(within(t, 4*time.Second), registry, []byte(n.Ref(region)))))
+					time.Sleep(2 * time.Second)
 					require.Len(t, n.Snapshot().Endpoints, 2)
 				})
 				began := time.Now()

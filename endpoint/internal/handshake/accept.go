@@ -85,13 +85,16 @@ func (in *incoming) tooEarly() bool {
 	return in.node.starting() && !in.features().Has(feature.Starting)
 }
 
-// readyCheck is how often a handshake that waits looks whether the node has started.
-const readyCheck = 50 * time.Millisecond
+// A handshake looks every readyCheck whether the node has started, for up to readyWait. Dialers give up after 2 s.
+const (
+	readyCheck = 50 * time.Millisecond
+	readyWait  = 1500 * time.Millisecond
+)
 
-// awaitReady delays the refusal of a dialer that is too early, for most of its time. After many quick refusals it would back off for
-// seconds, and connect that much later than the node is ready.
+// awaitReady delays the refusal of a dialer that is too early. After a few quick refusals it would back off for seconds, and connect that
+// much later than the node is ready.
 func (in *incoming) awaitReady(ctx context.Context) {
-	until := in.greetedAt + in.server.cfg.Timeout*9/10
+	until := in.greetedAt + readyWait
 	for in.tooEarly() && in.dir.ByAddress(in.hello.GetNode()) == nil && in.node.Now() < until && ctx.Err() == nil {
 		time.Sleep(readyCheck)
 	}
