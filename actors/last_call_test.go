@@ -78,6 +78,7 @@ func TestShutdownCancelsAPutThatHasBegunToArrive(t *testing.T) {
 					}
 					requireNotRun(t, err, rma.ErrEndpointDown)
 					require.ErrorContains(t, err, "the peer is shutting down")
+					require.ErrorIs(t, err, rma.ErrCanceled, "it may have written a part")
 				})
 			})
 		}

@@ -13,7 +13,8 @@ import (
 // None sends it in a refusal for any other reason.
 const codeShuttingDown = wire.CodeCanceled
 
-var errPeerShuttingDown = fmt.Errorf("the peer is shutting down: %w", rma.ErrEndpointDown)
+// errPeerShuttingDown also matches rma.ErrCanceled, since rma.ErrEndpointDown alone says that nothing was written.
+var errPeerShuttingDown = fmt.Errorf("the peer is shutting down: %w; %w", rma.ErrEndpointDown, rma.ErrCanceled)
 
 // intake says which of the peer's puts are still confirmed. The zero value admits all, and it never reopens.
 type intake struct {
