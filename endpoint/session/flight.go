@@ -83,10 +83,10 @@ func (s *Session) keepsShort() bool {
 	return s.activity.interactive(s.now) || s.activity.receiving(s.now)
 }
 
-// bulkWaits reports whether a lane has large operations queued.
-func (s *Session) bulkWaits() bool {
+// bulkWaits reports whether a lane has large operations queued, other than those of the target's own stream.
+func (s *Session) bulkWaits(target *Name) bool {
 	for g := range s.lanes.live() {
-		if g.queue.bulk.len() > 0 {
+		if g.queue.bulk.hasOtherThan(flowKey{target: target.S}) {
 			return true
 		}
 	}

@@ -26,6 +26,15 @@ type flowQueue struct {
 
 func (q *flowQueue) len() int { return q.ops }
 
+// hasOtherThan reports whether a flow with another key has operations.
+func (q *flowQueue) hasOtherThan(key flowKey) bool {
+	if q.busy != 1 {
+		return q.busy > 1
+	}
+	f := q.byKey[key]
+	return f == nil || f.ops.len() == 0
+}
+
 // flowOf returns the operation's flow, which it creates if need be.
 func (q *flowQueue) flowOf(o *Op) *flow {
 	key := o.flowKey()

@@ -80,7 +80,7 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 	switch {
 	case len(m.Payload) <= inlineOp && (!m.System || m.Stream):
 		s.activity.noteSmall(now, s.channels.bucketOf(m.Target))
-	case len(m.Payload) > inlineOp && len(m.Payload) <= wire.MaxInline && s.bulkWaits(): // for larger ones, see Generation.enqueue
+	case len(m.Payload) > inlineOp && len(m.Payload) <= wire.MaxInline && s.bulkWaits(m.Target): // for larger ones, see Generation.enqueue
 		s.activity.noteContended(now)
 	}
 	var out outgoing // set field by field: a composite literal would be built and then copied, which stalls the CPU
