@@ -11,6 +11,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -28,6 +29,7 @@ func serveAs(t *testing.T, n *actorstest.Node, name string, f func(actor.Context
 }
 
 func TestPeerThatHasGoneHoldsASenderOnce(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Plain)
 	for name, depart := range departures {
 		for rail := range 2 {
 			t.Run(fmt.Sprint(name, "/address ", rail), func(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/endpoint"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -142,6 +143,7 @@ func requireNoContextError(t *testing.T, call string, err error) {
 }
 
 func TestEveryBlockingCallEndsWithItsNode(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Plain)
 	for absence, begin := range absences {
 		for _, calls := range []map[string]func(context.Context, *blockingSetup) error{callsToAPeer, otherBlockingCalls} {
 			for name, call := range calls {

@@ -209,9 +209,10 @@ func TestFlushCoversAMessageThatIsBeingDecoded(t *testing.T) {
 }
 
 func TestDecodingInParallelIsBounded(t *testing.T) {
-	slots := 2 * runtime.GOMAXPROCS(0)
-	for rails, want := range map[int]int{1: 1, 2: slots} {
+	for rails := 1; rails <= 2; rails++ {
 		withDocuments(t, rails, func(t *testing.T, s *documentSite) {
+			slots := 2 * runtime.GOMAXPROCS(0) // the bubble may have lowered it
+			want := map[int]int{1: 1, 2: slots}[rails]
 			for range 2 * slots {
 				s.client.System.Root.Send(serving(s.server, respond), largeDocument(0))
 			}

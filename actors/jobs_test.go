@@ -15,6 +15,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -243,6 +244,7 @@ func testShutdownBesideStuckActor(t *testing.T, shutdownWait, want time.Duration
 
 // Each actor is idle until it gets its message, so none reports a stall.
 func TestSendsThatFillAWindowWithStuckActorsDelayNoFlushOrShutdown(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Plain)
 	for name, send := range map[string]func(from *actorstest.Node, to *actor.PID, size int) error{
 		"plain": func(from *actorstest.Node, to *actor.PID, size int) error {
 			from.System.Root.Send(to, make([]byte, size))

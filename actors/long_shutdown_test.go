@@ -13,6 +13,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 	"railyard/supervision"
 )
@@ -219,6 +220,7 @@ func TestShutdownEndsWhenTheCallerOfItsLastRequestGivesUp(t *testing.T) {
 
 // A DeadLetterResponse stands for the messages that are not pending work, such as gossip.
 func TestShutdownWaitsBrieflyForAConnectionThatOnlyHousekeepingNeeds(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Plain)
 	for name, tc := range map[string]struct {
 		peers                      int
 		silence, deadline, longest time.Duration

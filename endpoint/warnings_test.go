@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"railyard/internal/loglimit"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 )
 
@@ -104,6 +105,7 @@ func TestNodeLimitsItsLog(t *testing.T) {
 
 // A node that shuts down right after Connect interrupts the handshakes of its other rails.
 func TestShutdownDuringHandshakesCausesNoWarning(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Plain)
 	g := newGround(t, rail.KindTCP, 4)
 	logs, observe := observed()
 	server := launch(t, g, g.far, observe)
