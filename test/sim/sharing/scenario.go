@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
 const (
@@ -19,6 +21,8 @@ const (
 	saturating = 256 << 10
 	// maxDepth is the number of messages in a backlog.
 	maxDepth = 16
+	// streamSwitch is more than a stream sends as messages, before it changes to puts.
+	streamSwitch = 5 << 20
 )
 
 // thresholds are the sizes at which the library changes how it sends: packed, urgent, inline, the least and the largest chunk.
@@ -82,6 +86,9 @@ func (c scenario) run(t *testing.T) (got figures) {
 	}
 	time.Sleep(30 * time.Millisecond)
 	got.bulkAlone = s.load(50 * time.Millisecond)
+	for sent := 0; c.foreground.continuous && c.size > 64<<10 && sent < streamSwitch; sent += c.size {
+		require.NoError(t, transfer())
+	}
 	got.median, got.worst = s.time(transfer)
 	if c.size >= saturating && !c.bulk.computes && !c.bulk.backlog { // two backlogs of one size finish in turn
 		period := seconds(12 * float64(max(c.size, 1<<20)) / totalRate)
