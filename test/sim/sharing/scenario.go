@@ -72,9 +72,11 @@ func (f figures) String() string {
 func (c scenario) run(t *testing.T) (got figures) {
 	s := newSite(t, c.rails, c.delay)
 	defer s.stop()
-	if !c.foreground.continuous {
-		got.turns = s.turns(c.foreground)
+	equal := c.foreground
+	if equal.continuous {
+		equal = commonKinds[0]
 	}
+	got.turns = s.turns(equal) // this also lets the session measure its rails
 	transfer := c.foreground.open(s, c.size)
 	got.alone, _ = s.time(transfer)
 	time.Sleep(3 * time.Second) // the session forgets the foreground
