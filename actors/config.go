@@ -107,6 +107,9 @@ type Config struct {
 	// NoPolling disables busy polling. By default, on a host with several CPUs, a TCP reader that expects a reply polls for up to
 	// 100 µs before it blocks, and backs off after misses.
 	NoPolling bool
+	// SpliceUnderSeccomp lets streams send without a copy although the process has a system call filter, as in most containers. Set it
+	// only if the filter does not kill the process for vmsplice or splice. If it returns an error for them, streams copy.
+	SpliceUnderSeccomp bool
 
 	// MaxMessage is the size of the largest message that this node accepts. The default is 64 MiB.
 	MaxMessage uint64

@@ -59,6 +59,16 @@ func forbid(t *testing.T, call, action uint32) {
 	}
 }
 
+const denied = unix.SECCOMP_RET_ERRNO | uint32(unix.EPERM)
+
+// permittedWithout sets SpliceUnderSeccomp, under a filter that denies one call.
+func permittedWithout(call uint32) func(*testing.T, *Config) {
+	return func(t *testing.T, c *Config) {
+		forbid(t, call, denied)
+		c.SpliceUnderSeccomp = true
+	}
+}
+
 func loopbackTLS(t *testing.T) *tls.Config {
 	authority, err := certs.New("streams")
 	require.NoError(t, err)
@@ -89,12 +99,16 @@ func TestStreamsSpliceOrSayWhyNot(t *testing.T) {
 		prepare func(*testing.T, *Config)
 		reason  string
 	}{
-		"plain":        {func(*testing.T, *Config) {}, ""},
-		"checksums":    {func(_ *testing.T, c *Config) { c.Checksums = true }, ""},
-		"TLS":          {func(t *testing.T, c *Config) { c.TLS = loopbackTLS(t) }, "TLS"},
-		"small window": {func(_ *testing.T, c *Config) { c.StreamWindow = 2 << 20 }, "StreamWindow"},
-		"fatal filter": {func(t *testing.T, _ *Config) { forbid(t, unix.SYS_VMSPLICE, unix.SECCOMP_RET_KILL_PROCESS) }, "seccomp"},
-		"GODEBUG":      {func(t *testing.T, _ *Config) { t.Setenv("GODEBUG", "disablethp=1") }, "disablethp"},
+		"plain":                     {func(*testing.T, *Config) {}, ""},
+		"checksums":                 {func(_ *testing.T, c *Config) { c.Checksums = true }, ""},
+		"TLS":                       {func(t *testing.T, c *Config) { c.TLS = loopbackTLS(t) }, "TLS"},
+		"small window":              {func(_ *testing.T, c *Config) { c.StreamWindow = 2 << 20 }, "StreamWindow"},
+		"fatal filter":              {func(t *testing.T, _ *Config) { forbid(t, unix.SYS_VMSPLICE, unix.SECCOMP_RET_KILL_PROCESS) }, "seccomp"},
+		"harmless filter":           {func(t *testing.T, _ *Config) { forbid(t, unix.SYS_ACCT, denied) }, "SpliceUnderSeccomp"},
+		"permitted":                 {permittedWithout(unix.SYS_ACCT), ""},
+		"permitted but no vmsplice": {permittedWithout(unix.SYS_VMSPLICE), "vmsplice: operation not permitted"},
+		"permitted but no splice":   {permittedWithout(unix.SYS_SPLICE), `\bsplice: operation not permitted`},
+		"GODEBUG":                   {func(t *testing.T, _ *Config) { t.Setenv("GODEBUG", "disablethp=1") }, "disablethp"},
 		"no huge pages": {func(t *testing.T, _ *Config) { require.NoError(t, unix.Prctl(unix.PR_SET_THP_DISABLE, 1, 0, 0, 0)) },
 			"no transparent huge page"},
 	} {

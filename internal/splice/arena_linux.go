@@ -54,22 +54,26 @@ func (a *arena) find(b []byte) *page {
 }
 
 // mapPage returns a fresh huge page. Small pages would not do: passing them costs the kernel as much as copying them.
-func (a *arena) mapPage(usage *Usage) (*page, error) {
+func (a *arena) mapPage(usage *Usage, underFilter bool) (*page, error) {
 	if !mem.HugePagesAllowed() {
 		return nil, errDisabled
 	}
 	if err := a.pipes.refusal(); err != nil {
 		return nil, err
 	}
-	if err := checkUnfiltered(); err != nil {
-		return nil, err
+	if !underFilter {
+		if err := checkUnfiltered(); err != nil {
+			return nil, err
+		}
 	}
 	memory, err := a.takeVacant()
 	if err != nil {
 		return nil, err
 	}
 	if err := faultIn(memory); err != nil {
-		a.vacate(memory)
+		if remap(memory) == nil {
+			a.vacate(memory)
+		}
 		return nil, err
 	}
 	pg := &page{memory: memory, usage: usage}
@@ -117,6 +121,16 @@ func (a *arena) vacate(memory []byte) bool {
 	defer a.mu.Unlock()
 	a.vacant = append(a.vacant, memory)
 	return true
+}
+
+// remap replaces the mapping of memory that has had small pages. After MADV_DONTNEED alone, a kernel without CONFIG_PT_RECLAIM keeps their
+// page table, and no fault there gets a huge page again. After an error, the addresses must not be used.
+func remap(memory []byte) error {
+	const flags = unix.MAP_PRIVATE | unix.MAP_ANON | unix.MAP_FIXED
+	if _, err := unix.MmapPtr(-1, 0, unsafe.Pointer(&memory[0]), pageSize, unix.PROT_NONE, flags); err != nil {
+		return os.NewSyscallError("mmap", err)
+	}
+	return prepare(memory)
 }
 
 // reserve returns untouched memory that is aligned for huge pages. It is inaccessible at first, or mlockall would populate it.

@@ -11,6 +11,6 @@ var process arena
 
 func (*arena) find([]byte) *page { return nil }
 
-func (*arena) mapPage(*Usage) (*page, error) { return nil, errors.New("vmsplice needs Linux") }
+func (*arena) mapPage(*Usage, bool) (*page, error) { return nil, errors.New("vmsplice needs Linux") }
 
 func (*arena) unmapPage(*page) {}

@@ -17,6 +17,9 @@ const (
 //
 // Invariant: a call of trim is pending while the pool has a page or is backing off.
 type Pool struct {
+	// UnderFilter permits splicing although the process may have a system call filter. Set it before the first Get.
+	UnderFilter bool
+
 	usage *Usage
 
 	mu sync.Mutex
@@ -81,7 +84,7 @@ func (p *Pool) grow() bool {
 		return false
 	}
 	p.mu.Unlock()
-	pg, err := process.mapPage(p.usage)
+	pg, err := process.mapPage(p.usage, p.UnderFilter)
 	p.mu.Lock()
 	if !p.trimming {
 		p.trimming = true

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 )
@@ -156,4 +157,21 @@ func TestPipesAreBoundedAndClosed(t *testing.T) {
 		require.ErrorIs(t, p.usage.Obstacle(), errNoPipe)
 	})
 	require.Equal(t, before, descriptors())
+}
+
+// Only a kernel that keeps empty page tables can fail this, such as that of test/rdma.
+func TestHugePagesReturnAfterAShortage(t *testing.T) {
+	withPool(t, func(t *testing.T, p *Pool) {
+		p.Discard(filled(t, p, 0))
+		require.NoError(t, unix.Prctl(unix.PR_SET_THP_DISABLE, 1, 0, 0, 0))
+		for range 2 * maxPages {
+			assert.Nil(t, p.Get())
+			time.Sleep(trimEvery + 1) // virtual
+		}
+		require.NoError(t, unix.Prctl(unix.PR_SET_THP_DISABLE, 0, 0, 0, 0))
+		require.ErrorIs(t, p.usage.Obstacle(), errSmallPages)
+		b := p.Get()
+		require.NotNil(t, b)
+		p.Recycle(b)
+	})
 }

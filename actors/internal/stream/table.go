@@ -74,6 +74,8 @@ type Config struct {
 	Phase      *shutdown.State
 	// TLS means that rails may be encrypted.
 	TLS bool
+	// SpliceUnderSeccomp is that of actors.Config.
+	SpliceUnderSeccomp bool
 	// Go runs a function in a goroutine that the node's shutdown waits for.
 	Go func(func()) bool
 	// WithBudget calls a function with the node's memory budget locked.
@@ -200,6 +202,7 @@ func (t *Table) add(e *endpoint.Endpoint, service string, accepted bool) (*strea
 	s.id = t.last
 	if t.shared[e] == nil {
 		t.shared[e] = &shared{pages: splice.NewPool(&t.spliced)}
+		t.shared[e].pages.UnderFilter = t.cfg.SpliceUnderSeccomp
 	}
 	s.shared = t.shared[e]
 	t.byID[s.id] = s
