@@ -1,8 +1,8 @@
 // Package tcp implements the "tcp" transport, with one connection per generation of a rail. Applications select it with rail.TCP or
 // rail.Card, and need nothing from this package.
 //
-// Secure, before Run, puts TLS on the connection (secure.go): the pump is the same, but its reader waits inside crypto/tls with no
-// bracket open and copies what was decrypted into the plan, and what is sealed and finds no room in the socket waits in the connection.
+// Secure, before Run, puts TLS on the connection (secure.go, unseal.go). The pump is the same, but it copies between the plans and
+// crypto/tls. What is sealed and finds no room in the socket waits in the connection, and so does what was read ahead of a plan.
 //
 // It knows nothing of frames. A connection starts as a blocking stream for the handshake; Run turns it into a
 // pump that asks its Link where bytes go and where they come from, and makes one non-blocking readv or writev

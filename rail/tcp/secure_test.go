@@ -2,6 +2,7 @@ package tcp_test
 
 import (
 	"crypto/tls"
+	"syscall"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"railyard/internal/support/certs"
 	"railyard/rail"
 	"railyard/rail/railtest"
+	"railyard/rma"
 )
 
 // settings are those of both ends: of the kind that the endpoint makes of a user's.
@@ -53,4 +55,52 @@ func TestContractTLS(t *testing.T) {
 		f.Allocations = 400 // crypto/tls makes a few for each record of 16 KiB
 		return f
 	})
+}
+
+// flood is a link that always has size bytes to write. Its reader waits until reading is closed.
+type flood struct {
+	size    int
+	reading chan struct{}
+}
+
+func (f *flood) Fill(g *rma.Gather) bool {
+	g.Add(make([]byte, f.size))
+	return true
+}
+
+func (f *flood) Wrote(*rma.Gather, int) error { return nil }
+
+func (f *flood) Want(s *rma.Scatter) error {
+	<-f.reading
+	s.First = make([]byte, 1)
+	return nil
+}
+
+func (f *flood) Got(*rma.Scatter, int) error { return nil }
+
+// The kernel reports a reset to one call only. Later ones find a broken pipe, or the end of the stream.
+func TestResetUnderTLSKeepsItsCause(t *testing.T) {
+	for name, size := range map[string]int{"reading": 0, "after a plan": 100, "within a plan": 1 << 20} {
+		t.Run(name, func(t *testing.T) {
+			f := loopback(t)
+			l, err := f.Kind.Listen(t.Context(), rail.TCP(f.Bind))
+			require.NoError(t, err)
+			defer l.Close()
+			near, err := f.Kind.Dial(t.Context(), f.Local, l.Addr())
+			require.NoError(t, err)
+			defer near.Close()
+			far, err := l.Accept()
+			require.NoError(t, err)
+			secure(t, near, far)
+			far.Close()
+
+			link, lost := &flood{size: size, reading: make(chan struct{})}, make(chan error, 1)
+			near.Run(link, func(err error) { lost <- err })
+			if size > 0 {
+				near.WriteNow()
+			}
+			close(link.reading)
+			require.ErrorIs(t, <-lost, syscall.ECONNRESET)
+		})
+	}
 }
