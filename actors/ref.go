@@ -62,7 +62,7 @@ func (t *refOp) canceled(ctx context.Context) error {
 	return fmt.Errorf("%w: %w", t.failure(rma.ErrCanceled), ctx.Err())
 }
 
-// aim decodes the Ref, checks the pieces against its range, and makes their offsets count from the start of the region.
+// aim decodes the Ref. If that is a slice, it checks the pieces against it, and makes their offsets count from the start of the region.
 func (t *refOp) aim(ref rma.Ref) (err error) {
 	if t.target, err = ref.Fields(); err != nil {
 		return err
@@ -75,6 +75,11 @@ func (t *refOp) aim(ref rma.Ref) (err error) {
 			t.pieces[i].Offset += t.target.Offset
 		}
 	}
+	return nil
+}
+
+// sortPieces checks the pieces against the region, sorts them, and leaves at least one.
+func (t *refOp) sortPieces() (err error) {
 	if t.pieces, err = rma.SortPieces(t.kind, t.target.Key, t.pieces); err != nil {
 		return err
 	}
@@ -88,6 +93,13 @@ func (n *Node) transfer(ctx context.Context, ref rma.Ref, t *refOp) error {
 	if err := t.aim(ref); err != nil {
 		return t.failure(err)
 	}
+	e := n.endpointOf(&t.target)
+	if e != nil && len(t.pieces) > 1 && ctx.Err() == nil { // the endpoint checks and sorts a vector itself
+		return t.runOn(ctx, e)
+	}
+	if err := t.sortPieces(); err != nil {
+		return t.failure(err)
+	}
 	if ctx.Err() != nil {
 		return t.canceled(ctx)
 	}
@@ -95,8 +107,7 @@ func (n *Node) transfer(ctx context.Context, ref rma.Ref, t *refOp) error {
 		defer n.transfers.track(t)()
 		return n.transferLocally(ctx, t)
 	}
-	e := n.peer(t.target.Node).route.Endpoint()
-	if e == nil || hostapi.Of(e).PeerIncarnation() != t.target.Incarnation {
+	if e == nil {
 		defer n.transfers.track(t)()
 		var err error
 		if e, err = n.connectToIncarnation(ctx, &t.target); err != nil {
@@ -107,6 +118,18 @@ func (n *Node) transfer(ctx context.Context, ref rma.Ref, t *refOp) error {
 		}
 	}
 	return t.runOn(ctx, e)
+}
+
+// endpointOf returns the endpoint for the process that made a Ref, or nil if that is this process or is not connected.
+func (n *Node) endpointOf(ref *rma.RefFields) *endpoint.Endpoint {
+	if ref.Incarnation == n.manager().Incarnation() {
+		return nil
+	}
+	e := n.peer(ref.Node).route.Endpoint()
+	if e == nil || hostapi.Of(e).PeerIncarnation() != ref.Incarnation {
+		return nil
+	}
+	return e
 }
 
 func (t *refOp) runOn(ctx context.Context, e *endpoint.Endpoint) error {

@@ -62,11 +62,11 @@ func SortPieces(kind OpKind, key Key, pieces []Piece) ([]Piece, error) {
 		}
 	}
 	if kind == GetOp {
-		if err := sortDisjoint(order, pieces, func(p Piece) uint64 { return uint64(mem.Of(p.Data).Start) }); err != nil {
+		if err := sortDisjoint(order, pieces, inMemory); err != nil {
 			return nil, fmt.Errorf("in the destination: %w", err)
 		}
 	}
-	if err := sortDisjoint(order, pieces, func(p Piece) uint64 { return p.Offset }); err != nil {
+	if err := sortDisjoint(order, pieces, inRegion); err != nil {
 		return nil, err
 	}
 	sorted := make([]Piece, len(order))
@@ -79,24 +79,54 @@ func SortPieces(kind OpKind, key Key, pieces []Piece) ([]Piece, error) {
 	return sorted, nil
 }
 
+// space is where pieces must not overlap.
+type space uint8
+
+const (
+	inRegion space = iota
+	inMemory
+)
+
+func (s space) start(p *Piece) uint64 {
+	if s == inMemory {
+		return uint64(mem.Of(p.Data).Start)
+	}
+	return p.Offset
+}
+
 // sortDisjoint sorts indices of pieces by start, and checks that the pieces do not overlap.
-func sortDisjoint(order []uint64, pieces []Piece, start func(Piece) uint64) error {
+func sortDisjoint(order []uint64, pieces []Piece, s space) error {
+	if disjointPrefix(order, pieces, s) == len(order) {
+		return nil
+	}
 	// Plain integers sort several times faster than a comparison function does, so start and index share one if they fit.
-	if slices.ContainsFunc(order, func(k uint64) bool { return start(pieces[k]) > math.MaxUint64/MaxPieces }) {
-		slices.SortFunc(order, func(a, b uint64) int { return cmp.Compare(start(pieces[a]), start(pieces[b])) })
+	if slices.ContainsFunc(order, func(k uint64) bool { return s.start(&pieces[k]) > math.MaxUint64/MaxPieces }) {
+		slices.SortFunc(order, func(a, b uint64) int { return cmp.Compare(s.start(&pieces[a]), s.start(&pieces[b])) })
 	} else {
 		for i, k := range order {
-			order[i] += start(pieces[k]) * MaxPieces
+			order[i] += s.start(&pieces[k]) * MaxPieces
 		}
-		slices.Sort(order)
+		sortByStart(order)
 		for i := range order {
 			order[i] %= MaxPieces
 		}
 	}
-	for i := 1; i < len(order); i++ {
-		if a, b := pieces[order[i-1]], pieces[order[i]]; start(b)-start(a) < uint64(len(a.Data)) {
-			return fmt.Errorf("%w: %d (%v) and %d (%v)", ErrOverlap, order[i-1], a, order[i], b)
-		}
+	if i := disjointPrefix(order, pieces, s); i < len(order) {
+		a, b := pieces[order[i-1]], pieces[order[i]]
+		return fmt.Errorf("%w: %d (%v) and %d (%v)", ErrOverlap, order[i-1], a, order[i], b)
 	}
 	return nil
+}
+
+// disjointPrefix returns how many pieces, in the given order, each start at or after the end of the previous one.
+func disjointPrefix(order []uint64, pieces []Piece, s space) int {
+	var end uint64
+	for i, k := range order {
+		start := s.start(&pieces[k])
+		if start < end {
+			return i
+		}
+		end = start + uint64(len(pieces[k].Data))
+	}
+	return len(order)
 }

@@ -3,6 +3,8 @@ package rma
 import (
 	"fmt"
 	"math"
+	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -34,5 +36,29 @@ func TestSortPieces(t *testing.T) {
 	} {
 		_, err := SortPieces(GetOp, key, c.pieces)
 		require.ErrorIs(t, err, c.want, "case %d", i)
+	}
+}
+
+func TestManyPiecesAreSortedAtAnyStride(t *testing.T) {
+	key, random := NewKey(KeyConfig{Len: math.MaxUint64}), rand.New(rand.NewPCG(1, 2))
+	for _, count := range []int{minRadixSort - 1, minRadixSort, MaxPieces} {
+		for _, stride := range []uint64{1, 4096, 1<<32 - 5, 1<<40 + 1} {
+			data, want := make([]byte, count), make([]Piece, count)
+			for i, at := range random.Perm(count) {
+				want[i] = Piece{Offset: 3 + uint64(i)*stride, Data: data[at:][:1]}
+			}
+			given := slices.Clone(want)
+			random.Shuffle(count, func(i, j int) { given[i], given[j] = given[j], given[i] })
+			sorted, err := SortPieces(GetOp, key, given)
+			require.NoError(t, err)
+			require.True(t, slices.EqualFunc(want, sorted, func(a, b Piece) bool { return a.Offset == b.Offset && &a.Data[0] == &b.Data[0] }))
+
+			given[0].Data = given[count/2].Data
+			_, err = SortPieces(GetOp, key, given)
+			require.ErrorIs(t, err, ErrOverlap)
+			given[0].Offset = given[count/2].Offset
+			_, err = SortPieces(PutOp, key, given)
+			require.ErrorIs(t, err, ErrOverlap)
+		}
 	}
 }
