@@ -3,6 +3,7 @@ package actors_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"testing"
@@ -80,6 +81,46 @@ func TestOneOperationFillsJoinedBuffers(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestKeyOfJoinedBuffersWorksWithEveryPutAndGet(t *testing.T) {
+	onCluster(t, 2, nil, func(t *testing.T, c *actorstest.Cluster) {
+		const size, offset = 1000, 999
+		ctx, pool := t.Context(), newPool(t, c.Node(1), 1<<20)
+		blocks, others := scattered(t, pool, 20, size)
+		ref, _ := join(t, pool, blocks, readWrite)
+		fields, err := ref.Fields()
+		require.NoError(t, err)
+		e, err := c.Node(0).Connect(ctx, fields.Node)
+		require.NoError(t, err)
+		ask := func(message any) error {
+			done, err := c.Node(0).System.Root.RequestFuture(e.PID(), message, time.Minute).Result()
+			require.NoError(t, err)
+			return done.(*rma.Done).Err
+		}
+		key := fields.Key
+		for i, putAndGet := range []func(from, to []byte) error{
+			func(from, to []byte) error {
+				return errors.Join(e.Put(ctx, key, offset, from), e.Get(ctx, key, offset, to))
+			},
+			func(from, to []byte) error {
+				put, get := e.StartPut(key, offset, from), e.StartGet(key, offset, to, rma.Fence())
+				return errors.Join(put.Wait(ctx), get.Wait(ctx))
+			},
+			func(from, to []byte) error {
+				return errors.Join(ask(&rma.Put{Key: key, Offset: offset, Data: from}), ask(&rma.Get{Key: key, Offset: offset, Dst: to}))
+			},
+		} {
+			for _, n := range []int{2 + i, 18*size + i} {
+				want, got := noise(n), make([]byte, n)
+				require.NoError(t, putAndGet(want, got))
+				require.Equal(t, want, got)
+				require.Equal(t, want, contents(blocks)[offset:][:n])
+			}
+			require.ErrorIs(t, putAndGet(noise(20*size), noise(20*size)), rma.ErrBounds)
+		}
+		require.True(t, allZero(contents(others)))
+	})
 }
 
 func TestJoinedBuffersTradePlacesLocally(t *testing.T) {

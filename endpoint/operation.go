@@ -63,6 +63,9 @@ func (o *operation) init(e *Endpoint, c *rma.OpConfig) {
 func (e *Endpoint) newOperation(c *rma.OpConfig) (*operation, error) {
 	o := new(operation)
 	o.init(e, c)
+	if mayCrossBlocks(c) {
+		c.Pieces = []rma.Piece{{Offset: c.Offset, Data: c.Data}}
+	}
 	if c.Pieces != nil {
 		var err error
 		if c.Pieces, err = rma.SortPieces(c.Kind, c.Key, c.Pieces); err != nil {
@@ -151,7 +154,7 @@ func (e *Endpoint) start(c *rma.OpConfig, opts ...rma.Option) *operation {
 	var o *operation // stays nil if there is nothing to prepare
 	var err error
 	ordered := c.Kind == rma.FlushOp || c.Options.Fence
-	if ordered || c.Pieces != nil || c.Options.NotifyPID != nil {
+	if ordered || c.Pieces != nil || c.Options.NotifyPID != nil || mayCrossBlocks(c) {
 		o, err = e.newOperation(c)
 	}
 	switch {

@@ -16,7 +16,7 @@ func (e *Endpoint) StartPutV(key rma.Key, pieces []rma.Piece, opts ...rma.Option
 }
 
 // StartGetV starts filling the pieces from the region of key as one operation, under the rules of StartPutV. Their destinations must
-// not overlap either. Up to 512 pieces are in flight at a time, and count towards MaxOpen.
+// not overlap either. Up to 512 requests for its pieces are in flight at a time, and count towards MaxOpen.
 func (e *Endpoint) StartGetV(key rma.Key, pieces []rma.Piece, opts ...rma.Option) *rma.Op {
 	return &e.start(&rma.OpConfig{Kind: rma.GetOp, Key: key, Pieces: pieces}, opts...).Op
 }
@@ -29,4 +29,12 @@ func (e *Endpoint) PutV(ctx context.Context, key rma.Key, pieces []rma.Piece, op
 // GetV calls StartGetV and waits, like Get.
 func (e *Endpoint) GetV(ctx context.Context, key rma.Key, pieces []rma.Piece, opts ...rma.Option) error {
 	return e.run(ctx, &rma.OpConfig{Kind: rma.GetOp, Key: key, Pieces: pieces}, opts...)
+}
+
+// mayCrossBlocks reports whether a plain put or get is for a joined region, and so must be cut like a vector. The key of such a region
+// has a layout, which is not exported, and which a key made from its fields lacks.
+func mayCrossBlocks(c *rma.OpConfig) bool {
+	k := &c.Key
+	return c.Pieces == nil && len(c.Data) > 1 &&
+		*k != rma.NewKey(rma.KeyConfig{Region: k.Region(), Token: k.Token(), Len: k.Len(), Rights: k.Rights()})
 }
