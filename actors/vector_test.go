@@ -1,6 +1,8 @@
 package actors
 
 import (
+	"context"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -75,4 +77,28 @@ func BenchmarkVectored(b *testing.B) {
 	}
 	compare("put", func() error { return e.Put(ctx, key, 0, local[:count*size]) }, func() error { return e.PutV(ctx, key, pieces) })
 	compare("get", func() error { return e.Get(ctx, key, 0, local[:count*size]) }, func() error { return e.GetV(ctx, key, pieces) })
+}
+
+// BenchmarkPieces shows how the time and the allocations of both nodes grow with the number of pieces, each of 256 bytes.
+func BenchmarkPieces(b *testing.B) {
+	const size = 256
+	near, far := node(b), node(b)
+	region, err := far.Register(slices.Repeat([]byte{1}, 4*size*rma.MaxPieces), rma.RemoteRead|rma.RemoteWrite)
+	require.NoError(b, err)
+	ref, local := far.Ref(region), slices.Repeat([]byte{1}, size*rma.MaxPieces)
+	for kind, move := range []func(context.Context, rma.Ref, []rma.Piece, ...rma.Option) error{rma.PutOp: near.PutV, rma.GetOp: near.GetV} {
+		for count := 4096; count <= rma.MaxPieces; count *= 4 {
+			pieces := make([]rma.Piece, count)
+			for i, slot := range rand.Perm(4 * rma.MaxPieces)[:count] {
+				pieces[i] = rma.Piece{Offset: uint64(slot * size), Data: local[i*size:][:size]}
+			}
+			b.Run(fmt.Sprint(rma.OpKind(kind), "/", count), func(b *testing.B) {
+				b.ReportAllocs()
+				b.SetBytes(int64(count * size))
+				for b.Loop() {
+					require.NoError(b, move(b.Context(), ref, pieces))
+				}
+			})
+		}
+	}
 }

@@ -46,7 +46,8 @@ func unhurried(o *Options) { o.Unhurried = true }
 // Background marks a put or get that may be slow, such as a part of a rebuild or a prefetch. It uses the capacity that other transfers to
 // the same peer leave. If they leave none, it gets a sixteenth of what each of them gets. A later [Fence] or flush still waits for it.
 //
-// It has no effect on a put, a get or a piece of a vectored get of up to 2 KiB, or on a get from a peer that runs v0.8.0 or earlier.
+// It has no effect on a put or get of up to 2 KiB, on such pieces of a get that has fewer than 16, or on a get from a peer that runs
+// v0.8.0 or earlier.
 func Background() Option { return background }
 
 func background(o *Options) { o.background = true }

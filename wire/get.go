@@ -65,6 +65,10 @@ func ParseGetData(h Header, head []byte) (GetData, error) {
 	if err := hot(h, head, KindGetData); err != nil {
 		return GetData{}, err
 	}
+	return parseReply(h, head)
+}
+
+func parseReply(h Header, head []byte) (GetData, error) {
 	f := GetData{
 		Op:       OpID(le.Uint64(head[8:])),
 		Position: le.Uint64(head[16:]),
@@ -72,7 +76,7 @@ func ParseGetData(h Header, head []byte) (GetData, error) {
 		Size:     h.Body,
 		Final:    h.Flags&FlagFinal != 0,
 	}
-	return f, within(KindGetData, f.Position, f.Size, f.Total)
+	return f, within(h.Kind, f.Position, f.Size, f.Total)
 }
 
 // GetDone is the verdict on a get: only now are the bytes the initiator's.

@@ -18,6 +18,9 @@ func init() {
 
 // appendGetRequest encodes the request of a get. A peer without the feature would reject the flag.
 func (o *Op) appendGetRequest(s *Session, b []byte) []byte {
+	if o.vector != nil {
+		return o.appendGetList(s, b)
+	}
 	header := len(b)
 	b = (&wire.GetRequest{Op: o.ID, Token: o.Token, Region: o.Region, Offset: o.Offset, Length: uint64(o.size())}).Append(b)
 	if o.background && s.Has(feature.BackgroundGets) {

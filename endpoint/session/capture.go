@@ -21,6 +21,8 @@ const (
 type capture struct {
 	op     *Op
 	source []byte
+	pack   pack // replaces source, if it has pieces
+	size   int
 	region *rma.Region // holds source, in the reply to a get
 	// The destination is scratch[at:]. Appending may move the plan's scratch, so this is nil until those bytes are in the vector.
 	scratch []byte
@@ -32,14 +34,18 @@ type capture struct {
 func (p *writePlan) defersCopy(n int) bool { return p.g.unlocked && (n > lockedCopy || p.g.sums) }
 
 // reserve extends scratch for a payload that Capture will copy. With checksums, scratch must end with the payload's header.
-func (p *writePlan) reserve(o *Op, source []byte) {
+func (p *writePlan) reserve(o *Op, source []byte) { p.reserveBody(o, len(source)).source = source }
+
+// reserveBody is reserve for n bytes whose source the caller sets.
+func (p *writePlan) reserveBody(o *Op, n int) *capture {
 	if p.g.sums {
 		p.scratch = wire.AppendSums(p.scratch)
 	}
 	at := len(p.scratch)
-	p.scratch = slices.Grow(p.scratch, len(source))[:at+len(source)]
-	p.captures = append(p.captures, capture{op: o, source: source, region: o.source, at: at})
-	p.reserved += len(source)
+	p.scratch = slices.Grow(p.scratch, n)[:at+n]
+	p.captures = append(p.captures, capture{op: o, size: n, region: o.source, at: at})
+	p.reserved += n
+	return &p.captures[len(p.captures)-1]
 }
 
 // anchorCaptures binds the newest captures to the scratch memory that has just been added to the vector.
@@ -57,8 +63,8 @@ func (p *writePlan) capture() bool {
 	ok := true
 	for i := range p.captures {
 		c := &p.captures[i]
-		body := c.scratch[c.at:][:len(c.source)]
-		if !copyLeased(body, c.source, c.region) {
+		body := c.scratch[c.at:][:c.size]
+		if !tryLeased(c.region, func() { c.fill(body) }) {
 			c.failed, ok = true, false
 		} else if p.g.sums {
 			wire.PutSums(c.scratch[c.at-wire.SummedHeader:], wire.Sum(0, body))
@@ -67,15 +73,27 @@ func (p *writePlan) capture() bool {
 	return ok
 }
 
+func (c *capture) fill(body []byte) {
+	if c.pack.pieces != nil {
+		c.pack.gather(body)
+	} else {
+		copy(body, c.source)
+	}
+}
+
 // copyLeased copies a payload, holding the lease of its region unless that is nil, and reports whether it could.
 func copyLeased(dst, payload []byte, region *rma.Region) bool {
+	return tryLeased(region, func() { copy(dst, payload) })
+}
+
+func tryLeased(region *rma.Region, access func()) bool {
 	if region != nil {
 		if !region.Enter() {
 			return false
 		}
 		defer region.Leave()
 	}
-	return mem.Copy(dst, payload)
+	return mem.Try(access)
 }
 
 // endCaptures fails the operations that Capture could not read, and forgets the captures.

@@ -38,23 +38,43 @@ type getServer struct {
 	s       *Session
 	serving map[wire.OpID]*Op
 	quick   int
+	ranges  int    // of the replies to GetLists; at most maxServedRanges
 	results []item // GetDone frames that wait for a lane
 	written []*Op  // replies that the write which is ending has unpinned
 }
 
-func (v *getServer) hasRoomForQuick() bool { return v.quick < min(maxQuick, v.s.cfg.PeerMaxOpen) }
+func (v *getServer) hasRoomForQuick(o *Op) bool {
+	return v.quick < min(maxQuick, v.s.cfg.PeerMaxOpen) && (o.vector == nil || v.ranges <= maxListed)
+}
 
 // handleRequest starts the reply to a GetRequest. mayBeQuick says that its connection copies payloads outside the lock.
 func (v *getServer) handleRequest(f wire.GetRequest, mayBeQuick, background bool) error {
-	s := v.s
-	if s.shutdown.leaving { // a busy reader would keep the session open for ever; its get ends with the Goodbye (rule 9)
+	region, err := v.admit(&f)
+	if region == nil {
+		return err
+	}
+	data, contiguous := region.Slice(f.Offset, f.Length)
+	if !contiguous { // it crosses two blocks of a joined region
+		v.sendResult(f.Op, v.s.faultCode())
 		return nil
 	}
+	o := v.newReply(f.Op, region, background)
+	o.Offset, o.Data = f.Offset, data
+	v.startReply(o, mayBeQuick)
+	return nil
+}
+
+// admit returns the region that a request may read. If it returns none, the request needs no further answer.
+func (v *getServer) admit(f *wire.GetRequest) (*rma.Region, error) {
+	s := v.s
+	if s.shutdown.leaving { // a busy reader would keep the session open for ever; its get ends with the Goodbye (rule 9)
+		return nil, nil
+	}
 	if v.serving[f.Op] != nil {
-		return protocolError("duplicate request for get %d", f.Op)
+		return nil, protocolError("duplicate request for get %d", f.Op)
 	}
 	if len(v.serving)-v.quick >= s.cfg.PeerMaxOpen {
-		return protocolError("more than %d gets at once", s.cfg.PeerMaxOpen)
+		return nil, protocolError("more than %d gets at once", s.cfg.PeerMaxOpen)
 	}
 	region, code := s.regions.Check(rma.Claim{Region: f.Region, Token: f.Token, Want: rma.RemoteRead, Offset: f.Offset, Length: f.Length})
 	if s.tombs.has(f.Op) {
@@ -62,22 +82,26 @@ func (v *getServer) handleRequest(f wire.GetRequest, mayBeQuick, background bool
 	}
 	if code != wire.CodeOK || f.Length == 0 {
 		v.sendResult(f.Op, code)
-		return nil
+		return nil, nil
 	}
-	data, contiguous := region.Slice(f.Offset, f.Length)
-	if !contiguous { // it crosses two blocks of a joined region
-		v.sendResult(f.Op, s.faultCode())
-		return nil
-	}
-	o := s.pool.getReply()
-	*o = Op{Kind: Serve, ID: f.Op, Offset: f.Offset, Data: data, source: region, begun: true, startedAt: s.now, background: background}
-	v.serving[f.Op] = o
-	if mayBeQuick && !o.large() && s.Has(feature.QuickGets) && v.hasRoomForQuick() {
+	return region, nil
+}
+
+// newReply returns the record for a reply, whose memory the caller sets.
+func (v *getServer) newReply(id wire.OpID, region *rma.Region, background bool) *Op {
+	o := v.s.pool.getReply()
+	*o = Op{Kind: Serve, ID: id, source: region, begun: true, startedAt: v.s.now, background: background}
+	return o
+}
+
+func (v *getServer) startReply(o *Op, mayBeQuick bool) {
+	s := v.s
+	v.serving[o.ID] = o
+	if mayBeQuick && !o.large() && s.Has(feature.QuickGets) && v.hasRoomForQuick(o) {
 		o.reply = replyQuick
 		v.quick++
 	}
 	s.ops.offer(o)
-	return nil
 }
 
 // cancel drops the rest of a reply, if there is one with that number.
@@ -91,13 +115,13 @@ func (v *getServer) cancel(id wire.OpID) {
 func (v *getServer) busy() bool { return len(v.serving)+len(v.results) > 0 }
 
 // chooseFinal decides whether a chunk that g is about to send carries the result of its get. It must be the whole reply, and be copied
-// before its header is written, so that a revocation cannot turn a part of it into zeros.
+// before its header is written, so that a revocation cannot turn a part of it into zeros. A whole vector is a pack, which can be copied.
 func (o *Op) chooseFinal(g *Generation, chunk span) bool {
 	if o.reply == replySeparate || o.reply == replyEarly {
 		return false
 	}
 	o.reply = replyQuick
-	if g.unlocked && !o.padded() && chunk.n == uint64(o.size()) && (!g.oneSided || chunk.n <= smallOp) {
+	if g.unlocked && !o.padded() && chunk.n == uint64(o.size()) && (!g.oneSided || chunk.n <= smallOp || o.vector != nil) {
 		o.reply = replyFinal
 	}
 	return o.reply == replyFinal
@@ -113,7 +137,7 @@ func (v *getServer) noteUnpinned(o *Op) {
 // sendEarlyResults reports success for the replies that a write has just finished.
 func (v *getServer) sendEarlyResults() {
 	for _, o := range v.written {
-		if !v.writtenIntact(o) || !v.hasRoomForQuick() {
+		if !v.writtenIntact(o) || !v.hasRoomForQuick(o) {
 			continue
 		}
 		if o.reply == replySeparate {
@@ -149,6 +173,7 @@ func (v *getServer) replies() []*Op {
 func (v *getServer) complete(o *Op) {
 	defer v.s.pool.putReply(o)
 	delete(v.serving, o.ID)
+	v.ranges -= o.listLength()
 	if o.reply != replySeparate {
 		v.quick--
 	}
@@ -218,8 +243,8 @@ func (t *operations) handleGetDone(f wire.GetDone) error {
 	case f.Code != wire.CodeOK:
 		t.s.stats.Refused++
 		t.finish(o, &rma.OpError{Op: "get", ID: o.ID, Err: rma.CodeError(f.Code)})
-	case o.cursor != uint64(len(o.Data)) && !t.s.Has(feature.EarlyResults):
-		return protocolError("get %d finished with %d of %d bytes", f.Op, o.cursor, len(o.Data))
+	case o.cursor != uint64(o.size()) && !t.s.Has(feature.EarlyResults):
+		return protocolError("get %d finished with %d of %d bytes", f.Op, o.cursor, o.size())
 	default:
 		t.finishGetIfComplete(o)
 	}
@@ -244,9 +269,9 @@ func (t *operations) dropCanceledGets() {
 
 func (t *operations) finishGetIfComplete(o *Op) {
 	switch {
-	case o.cursor > uint64(len(o.Data)):
+	case o.cursor > uint64(o.size()):
 		t.finish(o, fmt.Errorf("%w: get %d received more bytes than requested", ErrProtocol, o.ID))
-	case o.hasResult && o.cursor == uint64(len(o.Data)):
+	case o.hasResult && o.cursor == uint64(o.size()):
 		t.finish(o, nil)
 	}
 }

@@ -115,7 +115,7 @@ type Op struct {
 // internalOp links an operation that the session has created to what it stands for. One of the fields is set.
 type internalOp struct {
 	members []*Op         // it is a batch of these, on its way through a transport actor
-	parent  *Op           // it fetches one piece of this vectored get
+	parent  *Op           // it fetches one or more pieces of this vectored get
 	message *largeMessage // it is the payload of this message
 }
 
@@ -286,12 +286,17 @@ func (o *Op) unsentBytes() uint64 {
 	return n
 }
 
+// nextUnsent returns the range that the next chunk is taken from.
+func (o *Op) nextUnsent() span {
+	if returned := o.returned(); len(returned) > 0 {
+		return returned[len(returned)-1]
+	}
+	return span{at: o.cursor, n: uint64(o.size()) - o.cursor}
+}
+
 // contiguous returns the most that the next take can return.
 func (o *Op) contiguous() uint64 {
-	next := span{at: o.cursor, n: uint64(o.size())}
-	if returned := o.returned(); len(returned) > 0 {
-		next = returned[len(returned)-1]
-	}
+	next := o.nextUnsent()
 	data, _ := o.memoryAt(next.at)
 	return min(next.n, uint64(len(data)))
 }
@@ -301,6 +306,11 @@ func (o *Op) take(limit uint64) span {
 	if o.vector != nil {
 		limit = min(limit, o.contiguous())
 	}
+	return o.takeAcrossPieces(limit)
+}
+
+// takeAcrossPieces is take for a chunk whose memory need not be contiguous.
+func (o *Op) takeAcrossPieces(limit uint64) span {
 	if k := len(o.returned()); k > 0 {
 		r := &o.cold.returned[k-1]
 		if r.n <= limit {

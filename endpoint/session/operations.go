@@ -21,6 +21,7 @@ type operations struct {
 	// lingering holds completed operations for which Op.lingers is true. They cannot be forgotten yet: a frame that arrived after the
 	// Forget would make the peer start a new record, and keep it forever.
 	lingering map[wire.OpID]*Op
+	listed    int // ranges in the GetLists of open and lingering gets
 }
 
 // Start begins an operation. It ends with exactly one Completed effect, even if it is refused at once.
@@ -368,6 +369,7 @@ func (t *operations) releaseIfIdle(o *Op) {
 
 // release lets the peer drop its record of a completed operation. It has one only for a put with a notification.
 func (t *operations) release(o *Op) {
+	t.listed -= o.listLength()
 	if o.Notify != nil && o.begun && t.s.closed == nil {
 		t.s.forgets.add(o.ID)
 	}

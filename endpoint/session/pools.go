@@ -117,7 +117,7 @@ func (p *pools) getReply() *Op {
 // putReply keeps the record of a completed reply, if nothing refers to it. It stays done, since its completer may still read its state.
 func (p *pools) putReply(o *Op) {
 	if o.Unused() && len(p.replies) < maxFreeReplies {
-		o.Data, o.source = nil, nil
+		o.Data, o.source, o.vector = nil, nil, nil
 		p.replies = append(p.replies, o)
 	}
 }

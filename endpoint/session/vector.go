@@ -8,12 +8,12 @@ import (
 	"railyard/rma"
 )
 
-// Vectored operations use the frames of plain ones, so they work with every peer.
+// A vectored put is one operation whose bytes are its pieces end to end. Only a pack (pack.go) spans pieces. Any other chunk names as its
+// Base the piece's offset less the piece's position. The pieces are sorted and disjoint, so Base to Base+Total lies within the region
+// whenever they all do.
 //
-// A put is one operation whose bytes are its pieces end to end. No chunk spans two pieces, and each names as its Base the piece's offset
-// less the piece's position. The pieces are sorted and disjoint, so Base to Base+Total lies within the region whenever they all do.
-//
-// A get runs one internal get per piece. Each of those pins the vectored get, which therefore completes last.
+// A vectored get runs internal gets, each for one piece or for a list of them (get_list.go). Each of those pins the vectored get, which
+// therefore completes last.
 
 // vector is the part of an Op that only a vectored operation has.
 type vector struct {
@@ -22,12 +22,13 @@ type vector struct {
 	last   int      // the piece that was looked up last, which is where the next lookup starts
 
 	// For a get.
-	started int        // pieces that have been started
-	open    []*Op      // the internal gets that are not done; each has its index here in Op.Place
-	link    internalOp // shared by all of them
+	started  int        // pieces that have been started
+	finished int        // of those, the ones whose internal get is done
+	open     []*Op      // the internal gets that are not done; each has its index here in Op.Place
+	link     internalOp // shared by all of them
 }
 
-// maxOpenPieces bounds the pieces of one get that are in flight.
+// maxOpenPieces bounds the internal gets of one vectored get that are in flight.
 const maxOpenPieces = 512
 
 // SetPieces sets the memory of a put or get, in place of Offset and Data. pieces must come from rma.SortPieces.
@@ -70,14 +71,18 @@ func (o *Op) memoryAt(position uint64) (data []byte, base uint64) {
 	if v == nil {
 		return o.Data[position:], o.Offset
 	}
+	pieces, skip := v.from(position)
+	return pieces[0].Data[skip:], pieces[0].Offset + uint64(skip) - position
+}
+
+// from returns the pieces from a position on, and how many bytes of the first one precede it.
+func (v *vector) from(position uint64) (pieces []rma.Piece, skip int) {
 	if end := v.ends[v.last]; position == end {
 		v.last++
 	} else if position > end || end-position > uint64(len(v.pieces[v.last].Data)) {
 		v.last, _ = slices.BinarySearch(v.ends, position+1)
 	}
-	p := v.pieces[v.last]
-	start := v.ends[v.last] - uint64(len(p.Data))
-	return p.Data[position-start:], p.Offset - start
+	return v.pieces[v.last:], len(v.pieces[v.last].Data) - int(v.ends[v.last]-position)
 }
 
 // within reports whether a non-empty operation fits a region of the given length.
@@ -96,10 +101,15 @@ func (t *operations) startPieces(o *Op) {
 		if len(v.open) > 0 && t.load() >= t.s.cfg.MaxOpen/2 {
 			return
 		}
-		p := v.pieces[v.started]
-		piece := &Op{Kind: Get, ID: t.nextID(), Region: o.Region, Token: o.Token, Offset: p.Offset, Data: p.Data,
+		n := t.nextListLength(v)
+		if n == 0 {
+			return
+		}
+		piece := &Op{Kind: Get, ID: t.nextID(), Region: o.Region, Token: o.Token,
 			Place: uint32(len(v.open)), internal: &v.link, requestDue: true, background: o.background}
-		v.started++
+		piece.SetPieces(v.pieces[v.started:][:n])
+		t.listed += piece.listLength()
+		v.started += n
 		v.open = append(v.open, piece)
 		o.pins++
 		t.open.add(piece)
@@ -107,13 +117,15 @@ func (t *operations) startPieces(o *Op) {
 	}
 }
 
-// completePiece passes the outcome of one piece to its vectored get. The first failure fails the whole get.
+// completePiece passes the outcome of an internal get to its vectored get. The first failure fails the whole get.
 func (t *operations) completePiece(piece *Op) {
 	o := piece.internal.parent
 	v := o.vector
 	last := len(v.open) - 1
 	v.open[piece.Place], v.open[last].Place = v.open[last], piece.Place
+	v.open[last] = nil
 	v.open = v.open[:last]
+	v.finished += max(piece.listLength(), 1)
 	switch err := piece.err(); {
 	case o.ended():
 	case err != nil:

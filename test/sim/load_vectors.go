@@ -9,7 +9,7 @@ import (
 func (k *work) vectorize() {
 	w := k.app.w
 	var pieces []rma.Piece
-	before, mean := k.slot.before(), max(k.n/w.number(2, 24), 1)
+	before, mean := k.slot.before(), max(k.n/w.number(2, w.opt.Pieces), 1)
 	for at := 0; at < k.n; {
 		end := min(at+w.number(1, 2*mean), k.n)
 		if at == 0 || w.chance(0.7) {

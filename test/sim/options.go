@@ -59,6 +59,7 @@ type Options struct {
 	BadMemory   float64 // chance that a socket call meets memory that faults
 	Handover    float64 // chance that roles change during a short write
 	Vectored    float64 // chance that a put or get is vectored
+	Pieces      int     // about the most pieces that it then has
 }
 
 // Load is the work of each end.
@@ -223,6 +224,7 @@ func OptionsOf(seed uint64) Options {
 	o.Faults.Depart = maybe(departs, 0.2, departs.between(50*time.Millisecond, 500*time.Millisecond))
 	memory := draw{rand.New(rand.NewPCG(seed, 53))}
 	o.Vectored, o.BadMemory = maybe(memory, 0.3, 0.3), maybe(memory, 0.15, 0.02)
+	o.Pieces = pick(memory, 24, 24, 200)
 	o.Return = o.Ending == Goodbye && (draw{rand.New(rand.NewPCG(seed, 29))}).chance(0.5)
 	o.Secret, o.BothOpen, o.Gone = d.chance(0.5), pick(d, 0, 0, 0.5), pick(d, 0, 0.3)
 	if o.OutageLimit = outageLimit; o.Ending == Peace {

@@ -72,7 +72,7 @@ func (tap *wiretap) recordFrame(t *traffic, r *planReader) bool {
 			t.addFrame(member, heads[:wire.HeaderSize], nil)
 			r.discard(int(member.Body))
 		}
-	case wire.KindNotify:
+	case wire.KindNotify, wire.KindPutPack, wire.KindGetList, wire.KindGetPack:
 		t.addFrame(h, head, r.read(int(h.Body)))
 	default:
 		t.addFrame(h, head, nil)
@@ -99,6 +99,18 @@ func (t *traffic) addFrame(h wire.Header, head, body []byte) {
 	case wire.KindGetRequest:
 		f, _ := wire.ParseGetRequest(h, head)
 		t.ops[f.Op], t.requests[getRequest{f.Region, f.Offset}] = true, f.Op
+	case wire.KindPutPack:
+		f, _, _ := wire.ParsePutPack(h, head, body)
+		t.ops[f.Op] = true
+	case wire.KindGetList:
+		f, ranges, _ := wire.ParseGetList(h, head, body)
+		for i := range ranges.Len() {
+			offset, _ := ranges.At(i)
+			t.requests[getRequest{f.Region, offset}] = f.Op
+		}
+	case wire.KindGetPack:
+		f, _ := wire.ParseGetPack(h, head, body)
+		t.replies = append(t.replies, wire.GetData(f))
 	case wire.KindGetData:
 		f, _ := wire.ParseGetData(h, head)
 		t.replies = append(t.replies, f)

@@ -46,6 +46,8 @@ const (
 	steerFile       = "endpoint/session/steer.go"
 	suspicionFile   = "endpoint/session/suspicion.go"
 	tombstoneFile   = "endpoint/session/tombstone.go"
+	packFile        = "endpoint/session/pack.go"
+	unpackFile      = "endpoint/session/unpack.go"
 	vectorFile      = "endpoint/session/vector.go"
 	watchFile       = "endpoint/session/watch.go"
 )
