@@ -79,8 +79,12 @@ func interoperate(t *testing.T, dialing, accepting *tree, checksums bool) {
 	dialer.ask("load " + acceptor.ask("address"))
 	acceptor.ask("load " + dialer.ask("address"))
 	progress := func() {
-		for _, p := range []*process{dialer, acceptor} {
-			await(p, countsOf(p, "counts"), "received", "notified", "gets", "canceled", "streamed")
+		for p, tr := range map[*process]*tree{dialer: dialing, acceptor: accepting} {
+			before := countsOf(p, "counts")
+			await(p, before, "received", "notified", "gets", "canceled", "streamed")
+			if tr != releases[0] {
+				await(p, before, "vectors")
+			}
 		}
 	}
 	for i, fault := range []faultproxy.Fault{faultproxy.Reset, faultproxy.BlackHole, faultproxy.OneWayToTarget, faultproxy.OneWayToSource} {

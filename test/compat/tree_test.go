@@ -131,6 +131,7 @@ func (tr *tree) build(t *testing.T, pkg string) string {
 		var err error
 		sources, err = filepath.Glob(filepath.Join(current.dir, "test/compat/testdata/peer/*.go"))
 		require.NoError(t, err)
+		sources = slices.DeleteFunc(sources, func(file string) bool { return tr == releases[0] && filepath.Base(file) == "vectors.go" })
 	}
 	run(t, tr.dir, append([]string{"go", "build", "-buildvcs=false", "-ldflags=-s", "-o", binary}, sources...)...)
 	tr.built = append(tr.built, pkg)

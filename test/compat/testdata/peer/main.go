@@ -1,4 +1,4 @@
-// Peer is a node under a load that verifies itself. It uses only the API of the first release, so it builds against every release.
+// Peer is a node under a load that verifies itself. Outside vectors.go it uses only the first API, so it builds against every release.
 // Its arguments are its rails, each ADDRESS or ADDRESS=ADVERTISED; it answers each line of its input with one line.
 package main
 
