@@ -11,6 +11,9 @@ import (
 
 const service = "copy"
 
+// drivePieces drives vectored puts or gets. pieces.go replaces it.
+var drivePieces = func(*driver) (func() error, error) { return nil, cell.ErrNoLoad }
+
 func (h host) serveCallers(s cell.Setup) (cell.Reach, error) {
 	reach := cell.Reach{Address: h.node.Address()}
 	switch s.Spec.Load {
@@ -45,6 +48,9 @@ func (d *driver) callers() (func() error, error) {
 	case cell.Put, cell.Get:
 		if err := d.key.UnmarshalBinary(s.Peer.Key); err != nil {
 			return nil, err
+		}
+		if s.Spec.Pieces > 0 {
+			return drivePieces(d)
 		}
 		return app.Accesses(s, func() app.Access {
 			peer := next().peer

@@ -128,14 +128,11 @@ func share(s cell.Setup, b []byte, i int) []byte {
 }
 
 func secured(conn net.Conn, p *cell.Papers, side func(net.Conn, *tls.Config) *tls.Conn) (net.Conn, error) {
-	cert, pool, err := p.Pair()
+	config, err := app.TLSConfig(p)
 	if err != nil {
 		return nil, err
 	}
-	c := side(conn, &tls.Config{
-		Certificates: []tls.Certificate{cert}, RootCAs: pool, ClientCAs: pool, ServerName: "127.0.0.1",
-		ClientAuth: tls.RequireAndVerifyClientCert, MinVersion: tls.VersionTLS13,
-	})
+	c := side(conn, config)
 	if err := c.Handshake(); err != nil {
 		return nil, fmt.Errorf("TLS between the two ends: %w", err)
 	}

@@ -31,7 +31,13 @@ type mux struct {
 }
 
 func serveCallers(s cell.Setup) (cell.Reach, error) {
+	if s.Spec.Pieces > 0 {
+		return servePieces(s)
+	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err == nil {
+		l, err = app.WithTLS(s, l)
+	}
 	if err != nil {
 		return cell.Reach{}, err
 	}
@@ -48,7 +54,10 @@ func serveCallers(s cell.Setup) (cell.Reach, error) {
 }
 
 func driveCallers(s cell.Setup) (func() error, error) {
-	connect := func() (net.Conn, error) { return net.Dial("tcp", s.Peer.Address) }
+	if s.Spec.Pieces > 0 {
+		return drivePieces(s)
+	}
+	connect := func() (net.Conn, error) { return app.Dial(s) }
 	if s.Spec.Load == cell.Copy {
 		return app.Copy(s, connect)
 	}

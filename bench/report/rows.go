@@ -95,7 +95,7 @@ func (l applicationLoad) row(part string, bar bars.Bar) bars.Row {
 func rows() []bars.Row {
 	return slices.Concat(applicationRows(), part("application", loneCallerRows()), part("streams", streamRows()),
 		part("reference", referenceRows()), part("server", serverRows()), part("transport", transportRows()),
-		part("perf", perfRows()), part("figures", figureRows()))
+		part("pieces", pieceRows()), part("tls", tlsRows()), part("perf", perfRows()), part("figures", figureRows()))
 }
 
 func applicationRows() (list []bars.Row) {
@@ -192,7 +192,6 @@ func perfRows() []bars.Row {
 }
 
 func figureRows() []bars.Row {
-	tls := bars.With(put4M, func(s *cell.Spec) { s.TLS = true })
 	single := bars.With(ping64, func(s *cell.Spec) { s.Procs = 1 })
 	busy := bars.With(ping64, func(s *cell.Spec) { s.Beside = put4M.Size })
 	all := func(load string, s cell.Spec, m bars.Metric) bars.Row {
@@ -201,7 +200,6 @@ func figureRows() []bars.Row {
 		return r
 	}
 	return []bars.Row{
-		row("put 4 MiB, TLS", tls, bars.Bandwidth, bars.Figure(raw, tls)),
 		row("put 4 MiB, 2 rails", bars.With(put4M, func(s *cell.Spec) { s.Rails = 2 }), bars.Bandwidth, bars.Figure(ours, put4M)),
 		row("put 4 MiB, 4 rails", bars.With(put4M, func(s *cell.Spec) { s.Rails = 4 }), bars.Bandwidth, bars.Figure(ours, put4M)),
 		row("put 64 KiB", put64K, bars.Bandwidth, bars.Figure(raw, put64K)),

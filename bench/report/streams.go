@@ -17,7 +17,7 @@ func streamRows() []bars.Row {
 		s := copies(streams)
 		tcp.Against = side(raw, s)
 		return row(fmt.Sprint("copy x", streams), s, bars.Bandwidth,
-			tcp.InStreamsGuide(label, ownSocket), bars.Figure(yamux, s).InStreamsGuide(label, "yamux"))
+			tcp.InTable("streams", label, ownSocket), bars.Figure(yamux, s).InTable("streams", label, "yamux"))
 	}
 	return []bars.Row{
 		compare(1, "1 stream", byProcessor(0.85, 1.2)),

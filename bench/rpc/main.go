@@ -29,6 +29,9 @@ func serve(s cell.Setup) (cell.Reach, error) {
 		return cell.Reach{}, err
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err == nil {
+		l, err = app.WithTLS(s, l)
+	}
 	if err != nil {
 		return cell.Reach{}, err
 	}
@@ -37,10 +40,11 @@ func serve(s cell.Setup) (cell.Reach, error) {
 }
 
 func drive(s cell.Setup) (func() error, error) {
-	client, err := rpc.Dial("tcp", s.Peer.Address)
+	conn, err := app.Dial(s)
 	if err != nil {
 		return nil, err
 	}
+	client := rpc.NewClient(conn)
 	return app.Calls(s, func(text string) func(context.Context) (string, error) {
 		return func(context.Context) (reply string, err error) {
 			err = client.Call("Service.Echo", text, &reply)

@@ -178,7 +178,7 @@ func TestPageIsFilled(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "page.md")
 	bar := AtLeast(2, "raw", put4M)
 	lines := testBooks().Lines([]Row{testRow(bar), testRow(bar.Published("for users", "TCP")),
-		testRow(bar.InStreamsGuide("a stream", "TCP")), testRow(bar.InStreamsGuide("a stream", "yamux"))})
+		testRow(bar.InTable("streams", "a stream", "TCP")), testRow(bar.InTable("streams", "a stream", "yamux"))})
 	list := sections("x", lines, currentSettings(Options{Rounds: 3, MaxRounds: 9, Time: time.Second}))
 	const figures = " | 200 MB/s | TCP: 100 MB/s | 2.00 (1.90-2.10) |\n"
 	for name, ending := range map[string]string{
@@ -256,5 +256,5 @@ func TestMissedBarsFail(t *testing.T) {
 
 func TestLeadingRowsComeFirst(t *testing.T) {
 	lines := []Line{{label: Bar{}.Published("second", "TCP").Label}, {label: Bar{}.Lead("first", "UCX").Label}}
-	require.Regexp(t, `\| first .*\n\| second `, labelTable(lines, false))
+	require.Regexp(t, `\| first .*\n\| second `, labelTable(lines, ""))
 }

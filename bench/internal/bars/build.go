@@ -51,6 +51,7 @@ rm -rf "$tree/bench/rails" "$tree/bench/internal" "$tree/internal/support"
 cp -R bench/rails bench/internal "$tree/bench"
 cp -R internal/support "$tree/internal"
 [ -d "$tree/rail/shm" ] || rm "$tree/bench/rails/local.go"
+grep -qs PutV "$tree/actors/ref.go" || rm "$tree/bench/rails/pieces.go"
 go build -C "$tree/bench" -buildvcs=false -ldflags=-w -o "$1" ./rails`
 )
 

@@ -12,12 +12,14 @@ const leastPublished = 3
 // section is a part of a page, between <!-- name --> and <!-- /name -->.
 type section struct{ name, text string }
 
-// sections returns the program's three tables: that for contributors, that for users, and that about streams.
+// sections returns the program's tables: that for contributors, that for users, and those about single topics.
 func sections(program string, lines []Line, s settings) []section {
 	return []section{
 		{program, fullTable(lines, s)},
-		{program + " summary", s.caption() + "\n\n" + labelTable(lines, false)},
-		{program + " streams", s.caption() + "\n\n" + labelTable(lines, true)},
+		{program + " summary", s.caption() + "\n\n" + labelTable(lines, "")},
+		{program + " streams", s.caption() + "\n\n" + labelTable(lines, "streams")},
+		{program + " pieces", s.caption() + "\n\n" + labelTable(lines, "pieces")},
+		{program + " tls", s.caption() + "\n\n" + labelTable(lines, "tls")},
 	}
 }
 
@@ -46,10 +48,10 @@ func fullTable(lines []Line, s settings) string {
 }
 
 // labelTable gives each load one value. Its further comparisons have other median rounds, so they show only their ratios.
-func labelTable(lines []Line, streams bool) string {
+func labelTable(lines []Line, table string) string {
 	var first, rest strings.Builder
 	for i, l := range lines {
-		if l.label.Load == "" || l.Skipped != "" || l.label.Streams != streams {
+		if l.label.Load == "" || l.Skipped != "" || l.label.Table != table {
 			continue
 		}
 		rows := &rest

@@ -48,7 +48,7 @@ type Bar struct {
 // Label describes a comparison to users. One without a Load appears only in the full table.
 type Label struct {
 	Load, Against string
-	Streams       bool
+	Table         string // the topic of its table; "" is the summary
 	Leads         bool
 }
 
@@ -83,9 +83,9 @@ func (b Bar) Published(load, against string) Bar {
 	return b
 }
 
-// InStreamsGuide is like Published, but has the bar shown only in the table about streams.
-func (b Bar) InStreamsGuide(load, against string) Bar {
-	b.Label = Label{Load: load, Against: against, Streams: true}
+// InTable is like Published, but has the bar shown only in the table about one topic.
+func (b Bar) InTable(topic, load, against string) Bar {
+	b.Label = Label{Load: load, Against: against, Table: topic}
 	return b
 }
 

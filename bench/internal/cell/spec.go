@@ -58,6 +58,8 @@ type Spec struct {
 	OneCPU bool `json:"one_cpu,omitempty"`
 	// Bulk is how the bytes of Beside travel: Copy for writes to a stream, Messages, Get, or by default as puts.
 	Bulk Load `json:"bulk,omitempty"`
+	// Pieces, if not 0, divides each put or get of a caller into so many scattered pieces.
+	Pieces int `json:"pieces,omitempty"`
 	// InPlace has every put overwrite the same bytes, as in ucx_perftest.
 	InPlace bool `json:"in_place,omitempty"`
 
@@ -111,7 +113,7 @@ func (s Spec) String() string {
 		format string
 	}{{s.Window, ", window %d"}, {s.Senders, ", %d senders"}, {s.Rails, ", rails %d"}, {s.Procs, ", GOMAXPROCS %d"},
 		{s.Callers, ", %d callers"}, {s.Crowd, ", %d nodes idle"}, {s.Regions, ", %d regions"}, {s.Targets, targets},
-		{s.Clients, ", %d clients"}, {s.Mbit, ", %d Mbit"}} {
+		{s.Pieces, ", %d pieces"}, {s.Clients, ", %d clients"}, {s.Mbit, ", %d Mbit"}} {
 		if part.n > 0 {
 			fmt.Fprintf(&b, part.format, part.n)
 		}
