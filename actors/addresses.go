@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"railyard/internal/cause"
 	"railyard/rail"
 	"railyard/rail/verbs"
 )
@@ -13,7 +14,7 @@ import (
 // first address, and does not connect. The error wraps ErrConfig.
 func (n *Node) AddPeer(addresses ...string) error {
 	if err := n.manager().AddPeer(addresses...); err != nil {
-		return fmt.Errorf("%w: %w", ErrConfig, err)
+		return cause.Mark(err, ErrConfig)
 	}
 	return nil
 }
@@ -42,7 +43,7 @@ func (c *Config) checkRDMA() error {
 		_, err = verbs.Find(c.Rails[i].Device, c.Rails[i].Port)
 	}
 	if err != nil {
-		return fmt.Errorf("%w: Rails: rail %d (%s) needs RDMA: %w", ErrConfig, i, c.Rails[i], err)
+		return cause.Mark(fmt.Errorf("Config.Rails: rail %d (%s) needs RDMA: %w", i, c.Rails[i], err), ErrConfig)
 	}
 	return nil
 }

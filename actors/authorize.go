@@ -3,6 +3,8 @@ package actors
 import (
 	"fmt"
 	"strings"
+
+	"railyard/internal/cause"
 )
 
 // Access describes a peer's request, for [Config.Authorize].
@@ -54,13 +56,13 @@ func (n *Node) authorize(a Access) error {
 		return nil
 	}
 	if a.Kind == "" && !g.listed(a.Target) {
-		return fmt.Errorf("%s is not in Config.Allow: %w", a.Target, ErrNotAllowed)
+		return cause.Reword(ErrNotAllowed, "%s is not in Config.Allow", a.Target)
 	}
 	if g.ask == nil {
 		return nil
 	}
 	if err := g.ask(a); err != nil {
-		return fmt.Errorf("%w: %w", ErrNotAllowed, err)
+		return cause.Mark(fmt.Errorf("Config.Authorize: %w", err), ErrNotAllowed)
 	}
 	return nil
 }

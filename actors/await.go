@@ -70,10 +70,11 @@ func startTask(c actor.Context, work func(context.Context), then func()) {
 	if n := NodeOf(c); n != nil {
 		jobs = &n.ending.jobs
 	}
-	turn := local.NewTurn(c, jobs, func() {
+	var turn *local.Turn
+	turn = local.NewTurn(c, jobs, func() {
 		t.adoptChildren()
 		if panicked != nil {
-			panic(panicked)
+			turn.Repanic(panicked)
 		}
 		then()
 	}, func() {
@@ -82,7 +83,9 @@ func startTask(c actor.Context, work func(context.Context), then func()) {
 	})
 	go func() {
 		defer func() {
-			panicked = recover()
+			if panicked = recover(); panicked != nil {
+				logPanic(c.ActorSystem(), c.Self().Id, panicked)
+			}
 			cancel()
 			turn.Request()
 		}()

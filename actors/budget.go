@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint"
+	"railyard/internal/cause"
 	"railyard/internal/hostapi"
 	"railyard/internal/inbound"
 	"railyard/internal/outbound"
@@ -29,7 +30,7 @@ const gossipActor = "gossip"
 func (c *Config) checkBudget() error {
 	limits, err := c.session().WithDefaults()
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrConfig, err)
+		return cause.Mark(err, ErrConfig)
 	}
 	c.Window = limits.Window
 	const most = math.MaxInt64 / 16 // sums of a few such amounts must not overflow

@@ -3,7 +3,6 @@ package actors
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"railyard/actors/internal/connect"
 	"railyard/actors/internal/request"
 	"railyard/endpoint"
+	"railyard/internal/cause"
 	"railyard/internal/latency"
 	"railyard/internal/local"
 	"railyard/internal/protoactor"
@@ -52,7 +52,7 @@ func Ask[R any](ctx context.Context, n *Node, to *actor.PID, message any) (R, er
 	reply, err := n.Ask(ctx, to, message)
 	typed, ok := reply.(R)
 	if want := reflect.TypeFor[R](); err == nil && !ok && (reply != nil || !holdsNil(want)) {
-		err = callError(to, badReply(fmt.Sprintf("got %T, want %v", reply, want)))
+		err = callError(to, wrongReply(reply, want))
 	}
 	return typed, err
 }
@@ -78,7 +78,7 @@ type Answer struct {
 // ctx bounds the whole call, so it must outlive Receive.
 func (n *Node) AskAsync(ctx context.Context, to *actor.PID, message any, self *actor.PID, tag any) error {
 	if self.GetId() == "" || !n.isLocal(self.Address) {
-		return fmt.Errorf("the actor that gets the answer must be local: %w", ErrNoTarget)
+		return cause.Reword(ErrNoTarget, "the actor that gets the answer must be local")
 	}
 	id := n.names.local(self.Id)
 	process, _ := n.system.ProcessRegistry.GetLocal(id)
@@ -106,21 +106,12 @@ func (n *Node) AskAsync(ctx context.Context, to *actor.PID, message any, self *a
 	return nil
 }
 
-func callError(to *actor.PID, err error) error {
-	if err == nil {
-		return nil
-	}
-	if err == actor.ErrDeadLetter { //nolint:errorlint // one that is wrapped has a reason
-		return fmt.Errorf("no such actor, or it has stopped or cannot be reached (calling %s/%s: %w)", to.GetAddress(), to.GetId(), err)
-	}
-	return fmt.Errorf("%w (calling %s/%s)", err, to.GetAddress(), to.GetId())
-}
-
 // call is one request of Ask or AskAsync. It is in the node's table of requests, and not in the process registry. Its id is never used
 // again, so a late or second reply cannot reach another call.
 type call struct {
 	request.Request
 	node    *Node
+	target  string // the actor's id
 	sender  endpoint.Ref
 	carrier carrier
 	timing  latency.Call
@@ -135,6 +126,9 @@ type call struct {
 	then    func()
 	unwatch atomic.Pointer[func() bool] // stops watching ctx
 }
+
+// id returns the target of the call's reply.
+func (c *call) id() string { return c.sender.S[len(c.node.address)+1:] }
 
 // ask makes a call, and waits for its result.
 func (q *requests) ask(ctx context.Context, to *actor.PID, message any) (any, error) {
@@ -161,12 +155,13 @@ func (q *requests) start(ctx context.Context, c *call, to *actor.PID, message an
 	case l.message == nil:
 		return ErrNilMessage
 	case ctx.Err() != nil:
-		return ctx.Err()
+		return cause.Reword(ctx.Err(), "%v before the call began", cause.Ended(ctx.Err(), nil))
 	}
 	var buf [96]byte
 	name := append(append(append(buf[:0], n.address...), '/'), callPrefix...)
 	c.node, c.ctx, c.sender = n, ctx, *endpoint.NewRefOnce(string(strconv.AppendUint(name, q.lastCall.Add(1), 32)))
-	id := c.sender.S[len(n.address)+1:]
+	c.target = to.Id
+	id := c.id()
 	c.Init(request.Call, c)
 	q.table.Add(id, &c.Request)
 	err := endpoint.ErrOwnAddress
@@ -252,7 +247,7 @@ func (c *call) receive(from *endpoint.Endpoint, message any) bool {
 	}
 	open := !c.Ended()
 	if from != nil {
-		c.DropAt(from, err)
+		c.DropAt(from, explainDrop(from, message, err))
 	} else {
 		c.Drop(err)
 	}

@@ -12,12 +12,13 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"railyard/actors/internal/codec"
+	"railyard/internal/cause"
 	"railyard/rma"
 )
 
 // ErrBadReply means that the actor answered a call, but the reply could not be sent or decoded, or has the wrong type. An error that wraps
 // it also wraps rma.ErrOutcomeUnknown.
-var ErrBadReply = errors.New("actors: unusable reply")
+var ErrBadReply = errors.New("unusable reply")
 
 func badReply(reason string) error { return rma.Unknown(fmt.Errorf("%w: %s", ErrBadReply, reason)) }
 
@@ -83,7 +84,7 @@ func (f *callFailure) result() error {
 		if i := slices.IndexFunc(refusals, func(kind error) bool { return errors.Is(f.err, kind) }); i >= 0 {
 			refusal.kind = refusals[i]
 		}
-		return fmt.Errorf("%w (%w)", refusal, actor.ErrDeadLetter)
+		return cause.Mark(refusal, actor.ErrDeadLetter)
 	default:
 		return badReply(f.err.Error())
 	}

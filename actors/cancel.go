@@ -3,20 +3,20 @@ package actors
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors/internal/request"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/cause"
 	"railyard/internal/protoactor"
 	"railyard/rma"
 )
 
 // ErrCallerCanceled is the context.Cause of a handler's context if its caller has canceled the call; see [Cancelable]. It wraps
 // context.Canceled.
-var ErrCallerCanceled = fmt.Errorf("actors: the caller has canceled the call: %w", context.Canceled)
+var ErrCallerCanceled = cause.Reword(context.Canceled, "the caller has canceled the call")
 
 // Cancelable lets a handler stop working for a caller that no longer waits. Pass its result to [Context] or [Await] in place of c:
 //
@@ -53,12 +53,12 @@ const maxCallID = len(callPrefix) + 13
 // giveUp ends a call whose context has ended with err. The handlers know of a deadline by themselves, so only a cancel is sent to them.
 func (c *call) giveUp(err error) {
 	if errors.Is(err, context.DeadlineExceeded) {
-		c.Abandon(err)
+		c.Abandon(c.explainTimeout(err))
 		return
 	}
 	n := c.node
-	id := request.ID{Caller: n.address, Name: c.sender.S[len(n.address)+1:]}
-	for by, address := range c.Cancel(err, func() { n.requests.cancels.Cancel(id, ErrCallerCanceled) }) {
+	id := request.ID{Caller: n.address, Name: c.id()}
+	for by, address := range c.Cancel(cause.Ended(err, nil), func() { n.requests.cancels.Cancel(id, ErrCallerCanceled) }) {
 		if sent, ok := by.(*carrier); ok && sent.to != nil {
 			sent.to.sendCancel(id)
 		} else {
@@ -124,7 +124,7 @@ func (q *requests) followCaller(parent context.Context, sender *actor.PID) (ctx 
 // that the reply would take, which may have to be opened.
 func (q *requests) followSession(ctx context.Context, f *request.Follower, done <-chan struct{}) {
 	lost := func() {
-		q.cancels.End(f, fmt.Errorf("the session with the caller at %s has ended: %w", f.ID.Caller, rma.ErrEndpointDown))
+		q.cancels.End(f, cause.Reword(rma.ErrEndpointDown, "the session with the caller at %s has ended", f.ID.Caller))
 	}
 	select {
 	case <-done: // the handler finds its context ended, and need not begin

@@ -19,6 +19,7 @@ import (
 	"railyard/actors/internal/stream"
 	"railyard/admin"
 	"railyard/endpoint/session"
+	"railyard/internal/cause"
 	"railyard/rail"
 	"railyard/rail/tcp"
 	"railyard/supervision"
@@ -220,14 +221,14 @@ func (c *Config) checkAdmin() error {
 		return nil
 	}
 	if err := admin.Validate(c.Admin, c.AdminToken); err != nil {
-		return fmt.Errorf("%w: Admin: %w", ErrConfig, err)
+		return cause.Mark(fmt.Errorf("Config.Admin: %w", err), ErrConfig)
 	}
 	return nil
 }
 
 func (c *Config) checkTLS() error {
 	if c.RequireTLS && c.TLS == nil {
-		return refused("RequireTLS", true, "requires TLS")
+		return cause.New("Config.RequireTLS is set, but Config.TLS is nil", ErrConfig)
 	}
 	return nil
 }
@@ -266,7 +267,7 @@ func (c *Config) checkDurations() error {
 		}
 	}
 	if err := c.Health.Validate(); err != nil {
-		return fmt.Errorf("%w: Health: %w", ErrConfig, err)
+		return cause.Mark(fmt.Errorf("Config.Health: %w", err), ErrConfig)
 	}
 	return nil
 }
@@ -334,7 +335,7 @@ func (c *Config) checkRails() error {
 		extra = append(extra, k.Name())
 	}
 	if err := rail.ValidateBindings(c.Rails, extra...); err != nil {
-		return fmt.Errorf("%w: Rails: %w", ErrConfig, err)
+		return cause.Mark(fmt.Errorf("Config.Rails: %w", err), ErrConfig)
 	}
 	for i, b := range c.Rails {
 		if b.Kind == rail.KindVerbs && c.RequireTLS {
@@ -398,5 +399,5 @@ func checkAdvertise(address string) error {
 }
 
 func refused(field string, value any, advice string) error {
-	return fmt.Errorf("%w: %s is %v: %s", ErrConfig, field, value, advice)
+	return cause.Reword(ErrConfig, "Config.%s is %v: %s", field, value, advice)
 }

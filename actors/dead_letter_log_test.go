@@ -130,8 +130,10 @@ func TestDebugLevelLogsTheContentsOfDeadLetters(t *testing.T) {
 	require.Contains(t, deadLetterLog(t, slog.LevelDebug, deadLetterCauses["late reply"]), payloadMark)
 }
 
-func TestProtoactorLogsItsOwnDeadLettersUnchanged(t *testing.T) {
-	require.Contains(t, deadLetterLog(t, slog.LevelInfo, func(_ *testing.T, p *loggedPair) {
+func TestLocalDeadLettersShowTheirContentsOnlyAtDebugLevel(t *testing.T) {
+	local := func(_ *testing.T, p *loggedPair) {
 		p.server.ActorSystem().Root.Send(actor.NewPID("server:1", "absent"), record{payloadMark})
-	}), payloadMark)
+	}
+	require.NotContains(t, deadLetterLog(t, slog.LevelInfo, local), payloadMark)
+	require.Contains(t, deadLetterLog(t, slog.LevelDebug, local), payloadMark)
 }

@@ -2,12 +2,14 @@ package actors
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/cause"
 	"railyard/internal/hostapi"
 	"railyard/internal/local"
 	"railyard/internal/protoactor"
@@ -81,8 +83,8 @@ func (j *decodeJob) run() {
 	}
 	if err != nil {
 		n.refuseSafely(j.from, d, err)
-	} else if j.sender != nil {
-		n.warnOfUnknownJSON(j.from, &actor.MessageEnvelope{Message: message, Sender: j.sender})
+	} else {
+		n.warnOfUnknownJSON(j.from, message, j.sender)
 	}
 }
 
@@ -135,7 +137,7 @@ func (c *call) finishOnceDecoded(placeholder *local.Decoding) {
 	select {
 	case <-placeholder.Done():
 	case <-c.ctx.Done():
-		c.Finish(nil, rma.Unknown(c.ctx.Err()))
+		c.Finish(nil, rma.Unknown(cause.Ended(c.ctx.Err(), errors.New("the reply is still being decoded"))))
 		return
 	}
 	message, err := placeholder.Wait()

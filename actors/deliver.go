@@ -29,7 +29,7 @@ import (
 var ErrBadMessage = codec.ErrBadMessage
 
 // ErrReserved means that a peer addressed one of Railyard's own actors.
-var ErrReserved = errors.New("actors: target name is reserved for internal use")
+var ErrReserved = errors.New("target name is reserved for internal use")
 
 // reservedPrefix begins the ids of the framework's own actors: the endpoints', their rails' and
 // transports'.
@@ -175,10 +175,11 @@ func (p *posting) wrap(d *session.Delivery, message any) (any, error) {
 		return nil, err
 	}
 	if d.Sender == nil && headers == nil {
+		n.warnOfUnknownJSON(from, message, nil)
 		return message, nil
 	}
 	envelope := &actor.MessageEnvelope{Header: headers, Message: message, Sender: n.senderOfDelivery(d)}
-	n.warnOfUnknownJSON(from, envelope)
+	n.warnOfUnknownJSON(from, message, envelope.Sender)
 	n.requests.arrived(p, envelope)
 	return envelope, nil
 }

@@ -3,7 +3,6 @@ package actors
 import (
 	"context"
 	"errors"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -22,7 +21,7 @@ func TestCallToAMissingActorSaysSo(t *testing.T) {
 	for _, to := range []*actor.PID{a.at("nobody"), b.at("nobody")} {
 		_, err := a.Ask(testContext(t), to, text("?"))
 		require.Same(t, actor.ErrDeadLetter, errors.Unwrap(err))
-		assert.Regexp(t, `^no such actor.*/nobody`, err.Error())
+		assert.Regexp(t, `^call .*/nobody: no actor of that name`, err.Error())
 		require.Same(t, actor.ErrDeadLetter, a.sys.Root.RequestFuture(to, text("?"), patience).Wait(), "programs compare it with ==")
 	}
 }
@@ -72,9 +71,7 @@ func TestShutdownGivesEachCauseOnce(t *testing.T) {
 	a.sys.Root.Send(actor.NewPID(addresses[0], "x"), text("?"))
 	err := a.Shutdown(testContext(t))
 	require.ErrorIs(t, err, syscall.ECONNREFUSED)
-	assert.Regexp(t, "^connection refused at "+strings.Join(addresses, ", "), err.Error())
-	assert.Equal(t, 1, strings.Count(err.Error(), "refused"), err)
-	assert.Less(t, len(err.Error()), 300, err)
+	require.EqualError(t, err, "shutdown: 1 undelivered message to 127.0.0.1:1/x: connection refused")
 }
 
 func TestAcceptorDoesNotBlameItsRefusalOnTheDialer(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -13,6 +12,7 @@ import (
 	"railyard/actors/internal/request"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/cause"
 	"railyard/internal/feature"
 	"railyard/internal/hostapi"
 	"railyard/internal/peerclock"
@@ -121,7 +121,7 @@ func (f *foreignRequest) Finish(_ any, err error) {
 		f.peer.node.requests.cancels.Answered(request.ID{Caller: f.peer.address, Name: f.id})
 		f.peer.notify(f.id, releasedType, detail{})
 	case f.announced.Load() && errors.Is(err, rma.ErrOutcomeUnknown): // a message could overtake the announcement, and end the call
-		f.peer.notify(f.id, unknownType, detail{text: strings.TrimPrefix(err.Error(), rma.ErrOutcomeUnknown.Error()+": ")})
+		f.peer.notify(f.id, unknownType, detail{text: cause.WithoutOutcome(err).Error()})
 	default:
 		f.reportFailure(err)
 	}
@@ -131,7 +131,7 @@ func (f *foreignRequest) Finish(_ any, err error) {
 func (p *process) reportFailure(cause error) {
 	switch {
 	case !errors.Is(cause, rma.ErrOutcomeUnknown):
-		l := letter{message: &actor.DeadLetterResponse{}}
+		l := letter{message: p.deadLetterResponse()}
 		if err := p.sendOrQueue(l); err != nil {
 			p.peer.node.undelivered(nil, actor.NewPID(p.peer.address, p.id), l, err)
 		}
@@ -222,9 +222,9 @@ func (q *requests) receiveNotice(from *endpoint.Endpoint, d *session.Delivery) b
 	case kind == releasedType:
 		r.DropAt(from, nil)
 	case about.text != "":
-		r.DropAt(from, rma.Unknown(fmt.Errorf("at %s: %.512q", from.Address(), about.text)))
+		r.DropAt(from, rma.Unknown(fmt.Errorf("%.512s", cause.Printable(about.text))))
 	default:
-		lost := fmt.Errorf("%s lost the node to which it forwarded the request: %w", from.Address(), rma.ErrEndpointDown)
+		lost := cause.New("the request was forwarded to a node that was then lost", rma.ErrEndpointDown)
 		r.DropAt(from, rma.Unknown(lost))
 	}
 	return true

@@ -119,7 +119,7 @@ func (h host) Marshal(pid rma.PID, message any) (*endpoint.Outgoing, error) {
 	}
 	o, l, target := new(outgoing), letterOf(message), n.peer(pid.GetAddress()).process(pid.GetId())
 	if err := target.prepare(o, l); err != nil {
-		return nil, fmt.Errorf("notify %s/%s: %w", pid.GetAddress(), pid.GetId(), err)
+		return nil, fmt.Errorf("notify %s: %w", pid.GetId(), err)
 	}
 	if n.memory.Contains(o.Payload) { // the put keeps it, however small it is
 		o.Payload = append([]byte(nil), o.Payload...)

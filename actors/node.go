@@ -23,6 +23,7 @@ import (
 	"railyard/actors/internal/workers"
 	"railyard/admin"
 	"railyard/endpoint"
+	"railyard/internal/cause"
 	"railyard/internal/hostapi"
 	"railyard/internal/local"
 	"railyard/internal/loglimit"
@@ -34,16 +35,16 @@ import (
 )
 
 // ErrSystemInUse means that the actor system has or had a node. Its PIDs have one address, so it can have only one.
-var ErrSystemInUse = errors.New("actors: actor system was already used for a node (create a new system)")
+var ErrSystemInUse = errors.New("actor system was already used for a node (create a new system)")
 
 // ErrNoTarget means that the target PID is nil or has no id.
-var ErrNoTarget = errors.New("actors: target PID is nil or has no id")
+var ErrNoTarget = errors.New("target PID is nil or has no id")
 
 // ErrOverflow is the cause of a dead letter that found neither credit nor space within Config.MaxOverflow. It wraps rma.ErrWindowFull.
 var ErrOverflow = endpoint.ErrOverflow
 
 // ErrProtoactor means that this version of protoactor-go lacks a private field that Railyard uses.
-var ErrProtoactor = errors.New("actors: unsupported protoactor-go version (use the one in Railyard's go.mod)")
+var ErrProtoactor = errors.New("unsupported protoactor-go version (use the one in Railyard's go.mod)")
 
 // Node connects an actor system to the network. Create it with [Start], and release it with [Node.Shutdown]. It is safe for
 // concurrent use.
@@ -117,7 +118,7 @@ var starting sync.Mutex
 // is wrapped too. Nothing is left open after an error.
 func Start(system *actor.ActorSystem, cfg Config) (*Node, error) {
 	if system == nil {
-		return nil, refused("system", nil, "pass an actor system from actor.NewActorSystem()")
+		return nil, cause.New("system is nil: pass an actor system from actor.NewActorSystem()", ErrConfig)
 	}
 	if err := errors.Join(protoactor.Check(), remoting.Check()); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrProtoactor, err)
@@ -138,6 +139,7 @@ func Start(system *actor.ActorSystem, cfg Config) (*Node, error) {
 	if err := n.finishStart(formerAddress); err != nil {
 		return nil, err
 	}
+	n.warnOfEmptyJSON()
 	n.log.Info("node started", zap.String("address", n.address), zap.String("name", cfg.Name))
 	return n, nil
 }
@@ -200,7 +202,7 @@ func (n *Node) open() error {
 		return err
 	}
 	if n.activator, err = spawn.Start(n.forSpawn()); err != nil {
-		return fmt.Errorf("%w: the actor name %q is reserved (%w): rename your actor", ErrConfig, spawn.ActivatorID, err)
+		return cause.Reword(errors.Join(ErrConfig, err), "the actor name %q is reserved: rename your actor", spawn.ActivatorID)
 	}
 	m, err := endpoint.Start(endpoint.Config{
 		System: n.system, Host: host{n}, Kinds: kinds, Bindings: n.bindings(), Name: n.cfg.Name, Advertise: n.cfg.Advertise,
@@ -212,7 +214,7 @@ func (n *Node) open() error {
 		Logger: n.log, Events: n.events, RailProps: n.cfg.RailProps, TransportProps: n.cfg.TransportProps, Shares: true,
 	})
 	if err != nil {
-		err = errors.Join(fmt.Errorf("%w: %w", ErrConfig, err), n.system.Root.StopFuture(n.activator.PID).Wait())
+		err = errors.Join(cause.Mark(err, ErrConfig), n.system.Root.StopFuture(n.activator.PID).Wait())
 		registry.Address = before // last: PIDs with that address find nobody after it
 		return err
 	}
@@ -308,10 +310,10 @@ func (n *Node) Events() *rail.Events { return n.events }
 // [Config.MaxPeers], the error comes at once and wraps [rma.ErrLimit]. Messages wait for a full peer for [Config.OutageLimit].
 func (n *Node) Connect(ctx context.Context, address string) (*endpoint.Endpoint, error) {
 	if n.isLocal(address) {
-		return nil, fmt.Errorf("connecting to %q, which is this node itself: %w", address, endpoint.ErrOwnAddress)
+		return nil, cause.During("connect to "+address, cause.Mark(endpoint.ErrOwnAddress))
 	}
 	if n.ctx.Err() != nil {
-		return nil, fmt.Errorf("connecting to %q: %w", address, rma.ErrShutdown)
+		return nil, cause.During("connect to "+address, rma.ErrShutdown)
 	}
 	return n.connect(ctx, address)
 }
@@ -326,9 +328,9 @@ func (n *Node) Send(ctx context.Context, pid *actor.PID, message any) error {
 		return ErrNoTarget
 	}
 	if n.isLocal(pid.Address) {
-		return local.Send(ctx, true, n.system, pid, message)
+		return sendError(pid, local.Send(ctx, true, n.system, pid, message))
 	}
-	return n.peer(pid.Address).process(pid.Id).sendWithin(ctx, letterOf(message))
+	return sendError(pid, n.peer(pid.Address).process(pid.Id).sendWithin(ctx, letterOf(message)))
 }
 
 // Register exposes buf to peers that hold the region's key. Do not free or reuse buf until [rma.Region.Revoke] or [Node.Shutdown]

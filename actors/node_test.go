@@ -53,7 +53,7 @@ func TestBadConfigsAreRefused(t *testing.T) {
 		"send wait":                {func(c *Config) { c.SendWait = -3 * time.Second }, []string{"SendWait", "-3s"}},
 		"health":                   {func(c *Config) { c.Health.Beat = -4 * time.Second }, []string{"Health", "-4s"}},
 		"TLS":                      {func(c *Config) { c.TLS = &tls.Config{} }, []string{"TLS"}},
-		"require TLS":              {func(c *Config) { c.RequireTLS = true }, []string{"RequireTLS", "true"}},
+		"require TLS":              {func(c *Config) { c.RequireTLS = true }, []string{"RequireTLS", "Config.TLS is nil"}},
 		"old TLS": {func(c *Config) {
 			c.TLS = &tls.Config{Certificates: make([]tls.Certificate, 1), MaxVersion: tls.VersionTLS12}
 		}, []string{"TLS", "MaxVersion"}},

@@ -6,6 +6,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors/internal/pool"
+	"railyard/internal/cause"
 	"railyard/rma"
 )
 
@@ -17,7 +18,7 @@ import (
 func Offer(c actor.Context, data []byte) (ref rma.Ref, release func() error, err error) {
 	n := NodeOf(c)
 	if n == nil {
-		return nil, nil, fmt.Errorf("offering %d bytes: the actor's system has no node: %w", len(data), ErrNoTarget)
+		return nil, nil, cause.Reword(ErrNoTarget, "offering %d bytes: the actor's system has no node", len(data))
 	}
 	memory := data
 	if len(data) == 0 { // a region cannot be empty, but the range of a Ref can

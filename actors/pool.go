@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors/internal/pool"
+	"railyard/internal/cause"
 	"railyard/rma"
 )
 
@@ -167,7 +168,7 @@ func termsOf(opts []LeaseOption) (pool.Terms, error) {
 	case t.Owned && t.Owner.GetId() == "":
 		return t, fmt.Errorf("OwnedBy: %w", ErrNoTarget)
 	case t.Owned && isFuture(t.Owner.Id):
-		return t, fmt.Errorf("OwnedBy names the sender of a call, which is not an actor (use ExpiresAfter): %w", ErrNoTarget)
+		return t, cause.Reword(ErrNoTarget, "OwnedBy names the sender of a call, which is not an actor (use ExpiresAfter)")
 	}
 	return t, nil
 }

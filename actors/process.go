@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"sync/atomic"
 
@@ -214,7 +213,7 @@ func (o *outgoing) free() {
 
 func (o *outgoing) setHeaders(headers []byte) error {
 	if len(headers) > wire.MaxHeaders {
-		return fmt.Errorf("headers of %d bytes exceed the limit of %d: %w", len(headers), wire.MaxHeaders, rma.ErrTooLarge)
+		return cause.Reword(rma.ErrTooLarge, "headers of %d bytes exceed the limit of %d", len(headers), wire.MaxHeaders)
 	}
 	o.headers, o.Headers = headers, headers
 	return nil
@@ -334,6 +333,6 @@ func (p *process) senderOf(pid *actor.PID) *endpoint.Ref {
 // tooLarge is said before anything is allocated, where protobuf itself could not encode the
 // message.
 func tooLarge(m any, size int) error {
-	return fmt.Errorf("message of type %T has %d bytes, over the limit of %d: %w",
-		m, size, maxMaxMessage, rma.ErrTooLarge)
+	return cause.Reword(rma.ErrTooLarge, "message of type %T has %d bytes, over the limit of %d",
+		m, size, maxMaxMessage)
 }

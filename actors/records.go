@@ -2,7 +2,6 @@ package actors
 
 import (
 	"errors"
-	"strings"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -72,13 +71,5 @@ func (r *records) notSent(target *actor.PID, l letter, err error) {
 func (r *records) dropped(peer, target string, sender *actor.PID, cause snapshot.LossCause, err error) {
 	if !isFuture(target) && (cause == snapshot.LostRefused || !isFuture(sender.GetId())) {
 		r.incidents.Lost(incidents.Loss{Actor: target, Peer: peer, Inbound: true, Cause: cause}, err)
-	}
-}
-
-// countRestart subscribes to the actor system's events.
-func (r *records) countRestart(event any) {
-	e, ok := event.(*actor.SupervisorEvent)
-	if ok && e.Directive == actor.RestartDirective && !strings.HasPrefix(e.Child.GetId(), reservedPrefix) {
-		r.incidents.Restarted(e.Child.GetId(), e.Reason)
 	}
 }

@@ -3,11 +3,11 @@ package actors
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 
 	"railyard/endpoint"
+	"railyard/internal/cause"
 	"railyard/internal/hostapi"
 	"railyard/internal/mem"
 	"railyard/rma"
@@ -55,11 +55,13 @@ type refOp struct {
 	target rma.RefFields
 }
 
-func (t *refOp) failure(err error) error { return &rma.OpError{Op: t.kind.String(), Err: err} }
+func (t *refOp) failure(err error) error {
+	return cause.AtPeer(&rma.OpError{Op: t.kind.String(), Err: err}, t.target.Node)
+}
 
 // canceled returns the error for a context that has ended, in the form that an endpoint gives it.
 func (t *refOp) canceled(ctx context.Context) error {
-	return fmt.Errorf("%w: %w", t.failure(rma.ErrCanceled), ctx.Err())
+	return cause.New(t.failure(cause.Ended(ctx.Err(), nil)).Error(), t.failure(rma.ErrCanceled), ctx.Err())
 }
 
 // aim decodes the Ref. If that is a slice, it checks the pieces against it, and makes their offsets count from the start of the region.
@@ -112,7 +114,7 @@ func (n *Node) transfer(ctx context.Context, ref rma.Ref, t *refOp) error {
 		var err error
 		if e, err = n.connectToIncarnation(ctx, &t.target); err != nil {
 			if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
-				err = fmt.Errorf("%w: %w", rma.ErrCanceled, err)
+				err = cause.Mark(cause.Bare(err), rma.ErrCanceled)
 			}
 			return t.failure(err)
 		}
@@ -146,11 +148,12 @@ func (t *refOp) runOn(ctx context.Context, e *endpoint.Endpoint) error {
 	}
 }
 
+var errStaleRef = cause.New("the peer has restarted since it made this reference", rma.ErrPeerRestarted)
+
 // connectToIncarnation returns the endpoint for the process that made a Ref.
 func (n *Node) connectToIncarnation(ctx context.Context, ref *rma.RefFields) (*endpoint.Endpoint, error) {
-	restarted := fmt.Errorf("the Ref is from an earlier process at %q: %w", ref.Node, rma.ErrPeerRestarted)
 	if n.isLocal(ref.Node) {
-		return nil, restarted
+		return nil, errStaleRef
 	}
 	ctx = hostapi.ForProcess(ctx, ref.Incarnation)
 	for {
@@ -158,9 +161,9 @@ func (n *Node) connectToIncarnation(ctx context.Context, ref *rma.RefFields) (*e
 		left := hostapi.ManagerOf(n.manager()).SaidGoodbye(ref.Node, ref.Incarnation)
 		switch {
 		case left && ctx.Err() == nil && errors.Is(err, rma.ErrNoRoute) && !errors.Is(err, rma.ErrLimit):
-			return nil, fmt.Errorf("%w: %w", restarted, err)
+			return nil, cause.New("the process that made this reference has shut down", rma.ErrPeerRestarted, err)
 		case errors.Is(err, endpoint.ErrOwnAddress):
-			return nil, restarted
+			return nil, errStaleRef
 		case err != nil:
 			return nil, err
 		case hostapi.Of(e).PeerIncarnation() == ref.Incarnation:
@@ -171,9 +174,9 @@ func (n *Node) connectToIncarnation(ctx context.Context, ref *rma.RefFields) (*e
 		err = e.Get(ctx, rma.NewKey(rma.KeyConfig{Region: ref.Key.Region()}), 0, make([]byte, 1))
 		switch {
 		case errors.Is(err, rma.ErrUnknownRegion):
-			return nil, restarted
+			return nil, errStaleRef
 		case ctx.Err() != nil:
-			return nil, fmt.Errorf("%w: %w", rma.ErrCanceled, ctx.Err())
+			return nil, hostapi.Of(e).Explain(ctx.Err(), nil)
 		case e.Err() == nil:
 			if get, ok := errors.AsType[*rma.OpError](err); ok {
 				err = get.Err // the caller has made no such get
@@ -183,7 +186,7 @@ func (n *Node) connectToIncarnation(ctx context.Context, ref *rma.RefFields) (*e
 		select {
 		case <-e.Done():
 		case <-ctx.Done():
-			return nil, fmt.Errorf("%w: %w", rma.ErrCanceled, ctx.Err())
+			return nil, hostapi.Of(e).Explain(ctx.Err(), nil)
 		}
 	}
 }

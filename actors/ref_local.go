@@ -59,7 +59,7 @@ func (n *Node) notifiedLocally(kind rma.OpKind, options *rma.Options) (*actor.PI
 	case pid.GetId() == "":
 		return nil, fmt.Errorf("notify: %w", ErrNoTarget)
 	case !n.isLocal(pid.GetAddress()):
-		return nil, fmt.Errorf("notify at %s, put to this node: %w", pid.GetAddress(), endpoint.ErrWrongNode)
+		return nil, fmt.Errorf("%w, but at %s", endpoint.ErrWrongNode, pid.GetAddress())
 	case actor.UnwrapEnvelopeMessage(options.NotifyMessage) == nil:
 		return nil, fmt.Errorf("notify: %w", ErrNilMessage)
 	default:

@@ -6,11 +6,8 @@ import (
 	"strings"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"go.uber.org/zap"
 
 	"railyard/actors/internal/codec"
-	"railyard/endpoint"
-	"railyard/internal/protoactor/remoting"
 )
 
 // Serializer encodes and decodes messages; register it in [Config.Serializers]. It must be safe for concurrent use. A panic fails
@@ -33,7 +30,7 @@ const (
 	// SerializerRaw sends a []byte or an rma.Ref as it is. Large slices are not copied, so do not modify one after sending it.
 	SerializerRaw = codec.SerializerRaw
 	// SerializerJSON encodes protobuf messages, the types in [Config.JSONTypes], and protoactor's *remote.JsonMessage (JSONMessage
-	// in later versions). A type that the receiver does not know arrives as the latter, with a warning for its first call.
+	// in later versions). A type that the receiver does not know arrives as the latter, with a warning for its first message.
 	SerializerJSON = codec.SerializerJSON
 )
 
@@ -100,23 +97,6 @@ var (
 
 // ErrUnknownSerializer means that [SerializerHeader] names a serializer that is not registered.
 var ErrUnknownSerializer = codec.ErrUnknownSerializer
-
-// maxUnknownJSON is how many unregistered JSON types a node remembers having warned of.
-const maxUnknownJSON = 256
-
-// warnOfUnknownJSON explains a call that will time out unless its actor handles protoactor's generic JSON message. Since an actor may do
-// that, the call cannot be refused.
-func (n *Node) warnOfUnknownJSON(from *endpoint.Endpoint, request *actor.MessageEnvelope) {
-	name, _, unknown := remoting.AsJSON(request.Message)
-	if !unknown || !isFuture(request.Sender.GetId()) {
-		return
-	}
-	if _, warned := n.records.unknownJSON.Get(name); !warned {
-		n.records.unknownJSON.Put(name, struct{}{})
-		n.log.Warn("a call's type is not in Config.JSONTypes, so its actor gets a generic JSON message",
-			zap.String("type", name), zap.String("peer", from.Address()))
-	}
-}
 
 func newCodec(c *Config) *codec.Codec {
 	custom := []codec.Serializer{failureSerializer{c.Errors, codec.NewJSONTypes(c.JSONTypes)}}

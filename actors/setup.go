@@ -113,7 +113,7 @@ func (n *Node) deliverDuringSetup(from *endpoint.Endpoint, batch []session.Deliv
 func (n *Node) finishStart(formerAddress string) (err error) {
 	events := n.system.EventStream
 	replies := events.Subscribe(n.requests.rescueReply)
-	restarts := events.Subscribe(n.records.countRestart)
+	restarts := events.Subscribe(n.noteSupervision)
 	var earlier map[string]bool
 	started := false
 	defer func() {
@@ -135,7 +135,7 @@ func (n *Node) finishStart(formerAddress string) (err error) {
 		earlier = topActors(n.system)
 		n.gate.inSetup.Store(true)
 		if err := n.cfg.Setup(n); err != nil {
-			return fmt.Errorf("actors: Config.Setup: %w", err)
+			return fmt.Errorf("Config.Setup: %w", err)
 		}
 	}
 	started = true

@@ -18,6 +18,7 @@ import (
 
 	"railyard/actors/internal/flow"
 	"railyard/endpoint"
+	"railyard/internal/cause"
 	"railyard/internal/cleanup"
 	"railyard/internal/hostapi"
 	"railyard/internal/local"
@@ -26,6 +27,8 @@ import (
 	"railyard/rail"
 	"railyard/rma"
 )
+
+var errShutdownInProgress = cause.New("an earlier Shutdown is in progress", rma.ErrShutdown)
 
 // ending holds the work that Shutdown waits for, and its result.
 type ending struct {
@@ -50,7 +53,7 @@ func (e *ending) wait(ctx context.Context) error {
 	case <-e.done:
 		return e.err
 	default:
-		return fmt.Errorf("an earlier Shutdown is in progress: %w: %w", rma.ErrShutdown, ctx.Err())
+		return cause.Ended(ctx.Err(), errShutdownInProgress)
 	}
 }
 
@@ -98,7 +101,7 @@ func (n *Node) Shutdown(ctx context.Context) error {
 	case !inNode:
 		return n.ending.wait(ctx)
 	case !first:
-		return fmt.Errorf("an earlier Shutdown is in progress: %w", rma.ErrShutdown)
+		return errShutdownInProgress
 	}
 	select {
 	case <-n.manager().Drained():
@@ -159,6 +162,7 @@ func (n *Node) shutdown(ctx context.Context, inNode bool) error {
 		err = errors.Join(err, n.page.Close())
 	}
 	n.events.Close()
+	n.records.incidents.Close()
 	n.stopLog()
 	n.log.Info("node stopped", zap.String("address", n.address), zap.Error(err))
 	if err == nil && len(spawned.ids) > 0 { // they may still use memory from Alloc

@@ -9,6 +9,7 @@ import (
 	"railyard/admin"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/cause"
 	"railyard/snapshot"
 )
 
@@ -147,7 +148,7 @@ func (n *Node) show() error {
 	}
 	page, err := admin.Start(cfg)
 	if err != nil {
-		return fmt.Errorf("%w: Admin: %w", ErrConfig, err)
+		return cause.Mark(fmt.Errorf("Config.Admin: %w", err), ErrConfig)
 	}
 	n.page = page
 	return nil

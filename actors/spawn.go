@@ -12,6 +12,7 @@ import (
 	"railyard/actors/internal/spawn"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/cause"
 	"railyard/internal/feature"
 	"railyard/internal/hostapi"
 	"railyard/rail"
@@ -52,7 +53,7 @@ func (n *Node) SpawnNamed(ctx context.Context, address, name, kind string) (*act
 		pid, err = n.spawnAt(ctx, address, &remote.ActorPidRequest{Name: name, Kind: kind}, false)
 	}
 	if err != nil {
-		return pid, fmt.Errorf("spawning %.64q of kind %q at %s: %w", name, kind, address, err)
+		return pid, cause.During(spawnName(address, name, kind), err)
 	}
 	return pid, nil
 }
@@ -75,10 +76,10 @@ func (n *Node) SpawnNamed(ctx context.Context, address, name, kind string) (*act
 // let this node watch and stop the child.
 func (n *Node) SpawnLinked(ctx context.Context, parent actor.Context, address, kind string) (child *actor.PID, err error) {
 	if parent == nil || parent.ActorSystem() != n.system {
-		return nil, fmt.Errorf("the parent must be an actor of this node: %w", ErrNoTarget)
+		return nil, cause.Reword(ErrNoTarget, "the parent must be an actor of this node")
 	}
 	if _, alive := n.system.ProcessRegistry.GetLocal(parent.Self().Id); !alive {
-		return nil, fmt.Errorf("the parent has stopped: %w", ErrNoTarget)
+		return nil, cause.Reword(ErrNoTarget, "the parent has stopped")
 	}
 	start := func() (*actor.PID, error) { return n.spawnAt(ctx, address, &remote.ActorPidRequest{Kind: kind}, true) }
 	if t := taskOf(ctx, parent); t != nil {
@@ -87,10 +88,10 @@ func (n *Node) SpawnLinked(ctx context.Context, parent actor.Context, address, k
 		child, err = n.spawns.Adopt(parent, start)
 	}
 	if errors.Is(err, spawn.ErrParentEnding) {
-		err = fmt.Errorf("%w: %w", err, ErrNoTarget)
+		err = cause.Mark(err, ErrNoTarget)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("spawning a linked actor of kind %q at %s: %w", kind, address, err)
+		return nil, cause.During(spawnName(address, "", kind), err)
 	}
 	return child, nil
 }
@@ -108,11 +109,23 @@ func (n *Node) spawnAt(ctx context.Context, address string, r *remote.ActorPidRe
 	}
 	if linked {
 		if !hostapi.Of(e).Has(feature.Links) {
-			return nil, fmt.Errorf("the peer lacks the feature %q: %w", feature.Links, rma.ErrUnsupported)
+			return nil, cause.Reword(rma.ErrUnsupported, "the peer lacks the feature %q (upgrade it)", feature.Links)
 		}
 		r.Kind = spawn.LinkedPrefix + r.Kind
 	}
-	return n.spawns.Run(ctx, actor.NewPID(e.Address(), spawn.ActivatorName), r)
+	pid, err := n.spawns.Run(ctx, actor.NewPID(e.Address(), spawn.ActivatorName), r)
+	if errors.Is(err, rma.ErrOutcomeUnknown) && errors.Is(err, ctx.Err()) {
+		err = cause.Mark(rma.Unknown(hostapi.Of(e).Explain(ctx.Err(), errors.New("the peer has not started the actor yet"))), err)
+	}
+	return pid, err
+}
+
+// spawnName names the operation in an error.
+func spawnName(address, name, kind string) string {
+	if name == "" {
+		return fmt.Sprintf("spawn kind %q at %s", kind, address)
+	}
+	return fmt.Sprintf("spawn %.64q of kind %q at %s", name, kind, address)
 }
 
 // activate handles a peer's message to the activator.

@@ -21,7 +21,7 @@ type TLSPaths struct {
 }
 
 // ErrTLSFiles is wrapped by the errors of [TLSFiles].
-var ErrTLSFiles = errors.New("actors: invalid TLS files")
+var ErrTLSFiles = errors.New("invalid TLS files")
 
 // TLSFiles returns a value for [Config.TLS] that reloads the files when they change. New connections see a change within a second;
 // established ones are not affected. A damaged or unsupported PEM block is skipped with a warning, but a reload that finds new damage

@@ -1,11 +1,10 @@
 package endpoint
 
 import (
-	"fmt"
-
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint/internal/handshake"
+	"railyard/internal/cause"
 	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/rma"
@@ -90,18 +89,18 @@ func (a *endpointActor) receiveLifecycle(ctx actor.Context) {
 	case *actor.Stopping, *actor.Restarting:
 		a.stopping = true
 		a.rails.stopTimer()
-		e.end(fmt.Errorf("the endpoint was stopped: %w", rma.ErrEndpointDown))
+		e.end(cause.Reword(rma.ErrEndpointDown, "the endpoint was stopped"))
 	case *finish:
 		a.stopping = false
 	case *peerLeft:
 		e.endIfGone(nil)
 	case *peerRestarted:
-		e.end(fmt.Errorf("node %s: %w", e.address, rma.ErrPeerRestarted))
+		e.end(rma.ErrPeerRestarted)
 	case *sessionLost:
 		a.sessionLost(m)
 	case *rail.Escalated:
 		f := m.Failure
-		e.depart(fmt.Errorf("the supervision policy closed the endpoint to %s: %w", e.address, join(rma.ErrEndpointDown, &f)), nil)
+		e.depart(withLastFailure("the supervision policy closed the endpoint", rma.ErrEndpointDown, &f), nil)
 	}
 }
 

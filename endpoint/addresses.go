@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"railyard/endpoint/internal/locate"
+	"railyard/internal/cause"
 	"railyard/rail"
 )
 
@@ -32,7 +33,7 @@ func (m *Manager) AddPeer(addresses ...string) error {
 func (m *Manager) checkPeer(addresses []string) error {
 	custom := slices.ContainsFunc(m.cfg.Bindings, func(b rail.Binding) bool { return b.Kind != rail.KindTCP && b.Kind != rail.KindVerbs })
 	if err := locate.CheckAddresses(addresses, custom); err != nil {
-		return fmt.Errorf("%w: Peers: %w", ErrConfig, err)
+		return cause.Mark(fmt.Errorf("Config.Peers: %w", err), ErrConfig)
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 
 	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/session"
+	"railyard/internal/cause"
 	"railyard/internal/feature"
 	"railyard/rail"
 	"railyard/rma"
@@ -125,7 +126,7 @@ func (c Config) withDefaults() (Config, error) {
 		field   string
 	}{{c.System == nil, "System"}, {c.Host == nil, "Host"}} {
 		if need.missing {
-			return c, fmt.Errorf("%w: %s is required", ErrConfig, need.field)
+			return c, cause.Reword(ErrConfig, "%s is required", need.field)
 		}
 	}
 	for _, d := range []struct {
@@ -137,7 +138,7 @@ func (c Config) withDefaults() (Config, error) {
 		{"HandshakeTimeout", &c.HandshakeTimeout, 5 * time.Second}, {"DeviceAway", &c.DeviceAway, time.Minute},
 	} {
 		if *d.value < 0 {
-			return c, fmt.Errorf("%w: %s is %s: must be positive, or 0 for %s", ErrConfig, d.field, *d.value, d.def)
+			return c, cause.Reword(ErrConfig, "%s is %s: must be positive, or 0 for %s", d.field, *d.value, d.def)
 		}
 		if *d.value == 0 {
 			*d.value = d.def
@@ -149,7 +150,7 @@ func (c Config) withDefaults() (Config, error) {
 		def   int
 	}{{"MaxPending", &c.MaxPending, 1024}, {"MaxPeers", &c.MaxPeers, 4096}} {
 		if *n.value < 0 {
-			return c, fmt.Errorf("%w: %s is %d: must be positive, or 0 for %d", ErrConfig, n.field, *n.value, n.def)
+			return c, cause.Reword(ErrConfig, "%s is %d: must be positive, or 0 for %d", n.field, *n.value, n.def)
 		}
 		if *n.value == 0 {
 			*n.value = n.def
@@ -160,18 +161,18 @@ func (c Config) withDefaults() (Config, error) {
 		names = append(names, name)
 	}
 	if err := rail.ValidateBindings(c.Bindings, names...); err != nil {
-		return c, fmt.Errorf("%w: Rails: %w", ErrConfig, err)
+		return c, cause.Mark(fmt.Errorf("Config.Rails: %w", err), ErrConfig)
 	}
 	for i, b := range c.Bindings {
 		if c.Kinds[b.Kind] == nil {
-			return c, fmt.Errorf("%w: Rails: rail %d (%s) has the unknown transport %q", ErrConfig, i, b, b.Kind)
+			return c, cause.Reword(ErrConfig, "Rails: rail %d (%s) has the unknown transport %q", i, b, b.Kind)
 		}
 	}
 	if err := errors.Join(c.checkTLS(), c.checkHandshake()); err != nil {
 		return c, err
 	}
 	if err := c.Health.Validate(); err != nil {
-		return c, fmt.Errorf("%w: Health: %w", ErrConfig, err)
+		return c, cause.Mark(fmt.Errorf("Config.Health: %w", err), ErrConfig)
 	}
 	c.MaxOverflow = cmp.Or(c.MaxOverflow, DefaultMaxOverflow)
 	if c.Logger == nil {
@@ -195,16 +196,16 @@ var readBuffers sync.Pool
 // checkTLS replaces TLS with its hardened copy. It rejects RequireTLS with a transport whose every rail would be refused.
 func (c *Config) checkTLS() (err error) {
 	if c.RequireTLS && c.TLS == nil {
-		return fmt.Errorf("%w: RequireTLS requires TLS", ErrConfig)
+		return cause.Reword(ErrConfig, "RequireTLS requires TLS")
 	}
 	for i, b := range c.Bindings {
 		if kind, ok := c.Kinds[b.Kind].(rail.SecurableKind); c.RequireTLS && (!ok || !kind.Secures()) {
-			return fmt.Errorf("%w: RequireTLS is set, but rail %d (%s) uses the transport %q, which cannot be encrypted",
-				ErrConfig, i, b, b.Kind)
+			return cause.Reword(ErrConfig, "RequireTLS is set, but rail %d (%s) uses the transport %q, which cannot be encrypted",
+				i, b, b.Kind)
 		}
 	}
 	if c.TLS, err = handshake.Harden(c.TLS); err != nil {
-		return fmt.Errorf("%w: TLS: %w", ErrConfig, err)
+		return cause.Mark(fmt.Errorf("Config.TLS: %w", err), ErrConfig)
 	}
 	return nil
 }
@@ -213,15 +214,15 @@ func (c *Config) checkTLS() (err error) {
 func (c *Config) checkHandshake() error {
 	for _, text := range [][2]string{{"Name", c.Name}, {"Advertise", c.Advertise}} {
 		if !utf8.ValidString(text[1]) || len(text[1]) > wire.MaxName {
-			return fmt.Errorf("%w: %s is %.64q: want valid UTF-8 of at most %d bytes", ErrConfig, text[0], text[1], wire.MaxName)
+			return cause.Reword(ErrConfig, "%s is %.64q: want valid UTF-8 of at most %d bytes", text[0], text[1], wire.MaxName)
 		}
 	}
 	if len(c.AcceptSecret) > 0 && len(c.Secret) == 0 {
-		return fmt.Errorf("%w: AcceptSecret is set and Secret is empty: set Secret to the key that this node dials with", ErrConfig)
+		return cause.Reword(ErrConfig, "AcceptSecret is set and Secret is empty: set Secret to the key that this node dials with")
 	}
 	features, err := feature.Without(c.DisableFeatures)
 	if err != nil {
-		return fmt.Errorf("%w: DisableFeatures: %w", ErrConfig, err)
+		return cause.Mark(fmt.Errorf("Config.DisableFeatures: %w", err), ErrConfig)
 	}
 	if !c.Marks {
 		features &^= feature.TargetCredit

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -18,7 +17,7 @@ import (
 )
 
 // ErrOwnAddress means that an address is one of the node's own names. It wraps rma.ErrNoRoute.
-var ErrOwnAddress = fmt.Errorf("the address leads back to this node: %w", rma.ErrNoRoute)
+var ErrOwnAddress = cause.Reword(rma.ErrNoRoute, "the address leads back to this node")
 
 // Connect returns the endpoint to the node at address, which may be any of that node's. It waits until a rail is up and the endpoint has
 // taken over the messages that were sent to that address earlier, so that a Flush covers them.
@@ -26,7 +25,7 @@ func (m *Manager) Connect(ctx context.Context, address string) (*Endpoint, error
 	r := m.Route(address)
 	e, err := r.connectCaller(ctx)
 	if err != nil {
-		return nil, err
+		return nil, cause.During("connect to "+address, err)
 	}
 	ctx, done := context.WithTimeout(ctx, m.cfg.OutageLimit)
 	defer done()
@@ -63,14 +62,14 @@ func (r *Route) connectCaller(caller context.Context) (*Endpoint, error) {
 		case <-e.Done():
 			e, err = (&connector{Route: r}).run(ctx)
 		case <-ctx.Done():
-			err = connectError(r.address, errStillLeaving, rma.ErrNoRoute)
+			err = connectError(errStillLeaving, rma.ErrNoRoute)
 		}
 	}
 	switch {
 	case err == nil:
 		return e, nil
 	case caller.Err() != nil:
-		return nil, cause.Of(err, caller.Err())
+		return nil, abandonedSearch(err, caller.Err())
 	case r.m.ctx.Err() != nil:
 		return nil, cause.Of(err, rma.ErrShutdown)
 	}
@@ -108,7 +107,7 @@ func (c *connector) run(ctx context.Context) (*Endpoint, error) {
 	}
 	if err := c.awaitTurn(ctx, dialgate.Urgent); err != nil {
 		c.attempt, _ = c.beginAttempt()
-		return nil, connectError(c.address, err, rma.ErrNoRoute)
+		return nil, connectError(err, rma.ErrNoRoute)
 	}
 	defer c.endTurn()
 	defer time.AfterFunc(warnAfter, func() { c.warn(c.cause(nil)) }).Stop()
@@ -188,7 +187,7 @@ func (c *connector) connect(ctx context.Context) (*Endpoint, error) {
 			select {
 			case <-time.After(retryPause):
 			case <-ctx.Done():
-				return nil, connectError(c.address, errStillLeaving, rma.ErrNoRoute, endOf(ctx))
+				return nil, connectError(errStillLeaving, rma.ErrNoRoute, endOf(ctx))
 			}
 		case !errors.Is(err, rma.ErrPeerRestarted):
 			return nil, err

@@ -11,6 +11,7 @@ import (
 
 	"railyard/endpoint/internal/dialgate"
 	"railyard/endpoint/internal/locate"
+	"railyard/internal/cause"
 	"railyard/internal/hostapi"
 	"railyard/internal/presence"
 	"railyard/internal/shutdown"
@@ -23,7 +24,7 @@ var (
 	errSearchExpired = searchExpiredError{}
 	errRecheck       = errors.New("the attempt was abandoned for a new one")
 	// errStillLeaving counts as a refusal: the process keeps its listeners only for the sessions that it has yet to end.
-	errStillLeaving = fmt.Errorf("the node is shutting down: %w", errPeerLeft)
+	errStillLeaving = cause.New("the peer is shutting down", errPeerLeft)
 )
 
 // searchExpiredError is a timeout in the sense of net.Error, but not that of the caller's context.
@@ -63,7 +64,7 @@ func (c *connector) find(ctx context.Context) (e *Endpoint, err error) {
 		}
 	})
 	if !finished {
-		return nil, connectError(c.address, c.backoff.Cause(), rma.ErrNoRoute, endOf(ctx))
+		return nil, connectError(c.backoff.Cause(), rma.ErrNoRoute, endOf(ctx))
 	}
 	return e, err
 }
@@ -123,11 +124,11 @@ func (c *connector) attemptInTurn(search context.Context, class dialgate.Class) 
 	}
 	switch {
 	case m.phase.Reached(shutdown.Closing), inShutdown && (givesUp || !c.resolver || !c.owesBacklog()):
-		return nil, true, connectError(c.address, err, rma.ErrShutdown)
+		return nil, true, connectError(err, rma.ErrShutdown, cause.ErrUnreached)
 	case givesUp && m.cfg.EndOnRefusal && outcome != presence.Declined:
-		return nil, true, connectError(c.address+" with Config.EndOnRefusal", err, rma.ErrNoRoute)
+		return nil, true, connectError(fmt.Errorf("%w (Config.EndOnRefusal)", err), rma.ErrNoRoute)
 	case givesUp, errors.Is(err, locate.ErrBadAddress):
-		return nil, true, connectError(c.address, err, rma.ErrNoRoute)
+		return nil, true, connectError(err, rma.ErrNoRoute)
 	}
 	m.log.Debug("no node found yet", zap.String("address", c.address), zap.Error(err))
 	return nil, false, err
@@ -149,7 +150,7 @@ func (c *connector) try(search, attempt context.Context) (*Endpoint, presence.Ou
 	c.attempt = number
 	c.seen = sighting{asked: m.now()}
 	if c.address == m.address || known == m.address {
-		return nil, presence.Answered, fmt.Errorf("%s: %w", c.address, ErrOwnAddress)
+		return nil, presence.Answered, ErrOwnAddress
 	}
 	if e := cmp.Or(c.live(), m.peer(c.address)); e != nil {
 		return e, presence.Answered, nil
@@ -216,7 +217,7 @@ func (c *connector) accept(ctx context.Context, found locate.Contact) (*Endpoint
 		c.attemptFailed(c.attempt)
 	}
 	if found.Incarnation == m.incarnation {
-		return nil, fmt.Errorf("%s: %w", c.address, ErrOwnAddress)
+		return nil, ErrOwnAddress
 	}
 	c.report(c.seen.asked, presence.Answered)
 	return m.ensurePeer(ctx, found)

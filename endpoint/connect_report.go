@@ -18,7 +18,7 @@ const (
 	warnSilent = 1500 * time.Millisecond
 )
 
-var errNoAnswer = errors.New("no answer so far")
+var errNoAnswer = errors.New("no response")
 
 // awaitsRestart reports whether the peer has shut down so recently that its absence is no fault.
 func (r *Route) awaitsRestart() bool {

@@ -3,11 +3,11 @@ package endpoint
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/internal/locate"
+	"railyard/internal/cause"
 	"railyard/rma"
 )
 
@@ -22,10 +22,9 @@ func (m *Manager) identify(ctx context.Context, address string) (locate.Contact,
 func (m *Manager) ensurePeer(ctx context.Context, c locate.Contact) (*Endpoint, error) {
 	switch {
 	case c.Incarnation == m.incarnation:
-		return nil, fmt.Errorf("%s is this node's own address: %w", c.Address, rma.ErrNoRoute)
+		return nil, cause.New("the address is this node's own", rma.ErrNoRoute)
 	case c.Node == m.address:
-		return nil, fmt.Errorf("the node at %s claims this node's address %s; %s: %w",
-			c.Address, c.Node, handshake.SharedAddressAdvice, rma.ErrNoRoute)
+		return nil, cause.Reword(rma.ErrNoRoute, "the peer claims this node's address %s; %s", c.Node, handshake.SharedAddressAdvice)
 	}
 	for {
 		if e := m.peer(c.Node); e != nil {
@@ -76,6 +75,6 @@ func (e *Endpoint) leadsTo(ctx context.Context, c locate.Contact) (bool, error) 
 		case <-time.After(askInterval):
 		}
 	}
-	return false, fmt.Errorf("the node at %s claims the address %s of a peer that is still connected; %s: %w",
-		c.Address, c.Node, handshake.SharedAddressAdvice, join(rma.ErrNoRoute, ctx.Err()))
+	return false, cause.Reword(join(rma.ErrNoRoute, ctx.Err()), "the peer claims the address %s of another that is still connected; %s",
+		c.Node, handshake.SharedAddressAdvice)
 }

@@ -65,9 +65,10 @@ func (e *Endpoint) owes() bool {
 
 // losses counts the application's messages that are lost during a shutdown.
 type losses struct {
-	mu    sync.Mutex
-	count int
-	first error
+	mu     sync.Mutex
+	count  int
+	first  error
+	target string // of the first
 }
 
 // noteLoss follows each message that is reported as undelivered.
@@ -83,15 +84,19 @@ func (m *Manager) noteLoss(o *Outgoing, cause error) {
 	defer l.mu.Unlock()
 	l.count++
 	if l.first == nil {
-		l.first = fmt.Errorf("%w; the first message lost was to %s/%s", cause, o.Address, o.Target.S)
+		l.first = cause
+		l.target = o.Address + "/" + o.Target.S
 	}
 }
 
 func (l *losses) err() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.count == 0 {
+	switch l.count {
+	case 0:
 		return nil
+	case 1:
+		return fmt.Errorf("1 undelivered message to %s: %w", l.target, l.first)
 	}
-	return fmt.Errorf("%w (shutdown with %d undelivered messages)", l.first, l.count)
+	return fmt.Errorf("%d undelivered messages, the first to %s: %w", l.count, l.target, l.first)
 }

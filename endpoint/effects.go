@@ -9,6 +9,7 @@ import (
 	"railyard/endpoint/session"
 	"railyard/internal/presence"
 	"railyard/internal/railset"
+	"railyard/internal/sessionapi"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -158,13 +159,19 @@ func (e *Endpoint) publishRetired(f *session.Effect) {
 		return
 	}
 	local, remote, _ := e.railEnds(l.rail)
-	var gap time.Duration
-	var lost, rerouted uint64
+	event := rail.Event{Kind: rail.RailRetired, Peer: e.address, Rail: l.rail, Local: local, Remote: remote,
+		Generation: l.generation, Cause: f.Err}
 	e.inspect(func() {
-		gap, lost, rerouted = e.m.now()-e.stalledSince(f.Gen), f.Gen.LostBytes(), f.Gen.ReroutedBytes()
+		since := e.stalledSince(f.Gen)
+		event.InFlight = f.Gen.LostBytes()
+		event.Rerouted = f.Gen.ReroutedBytes()
+		event.Gap = max(e.m.now()-since, 0)
+		event.Stall = event.Gap
+		if waited, ok := sessionapi.StallOf(f.Gen, since); ok {
+			event.Stall = waited
+		}
 	})
-	e.m.cfg.Events.Publish(rail.Event{Kind: rail.RailRetired, Peer: e.address, Rail: l.rail, Local: local, Remote: remote,
-		Generation: l.generation, Cause: f.Err, InFlight: lost, Rerouted: rerouted, Gap: max(gap, 0)})
+	e.m.cfg.Events.Publish(event)
 }
 
 // stalledSince returns since when the work of a lost generation has waited. The silence of an idle rail, which may last for

@@ -47,7 +47,7 @@ func (e *Endpoint) close(cause error) (held map[string]int, ok bool) {
 	if e.isClosing() && !e.signals.saidGoodbye() {
 		e.carried.begin()
 	}
-	e.s.Close(e.m.now(), fmt.Errorf("peer %s: %w", e.address, cause))
+	e.s.Close(e.m.now(), cause)
 	e.life.end(cause)
 	return held, true
 }
@@ -56,7 +56,7 @@ func (e *Endpoint) close(cause error) (held map[string]int, ok bool) {
 // the host treats the requests that remain as possibly run.
 func (e *Endpoint) announceEnd(held map[string]int, cause error) {
 	e.reportEnd(cause)
-	e.abandonOutbox(fmt.Errorf("peer %s: %w", e.address, cause))
+	e.abandonOutbox(cause)
 	e.m.forget(e)
 	e.signals.markDown()
 	e.signalQuiet()

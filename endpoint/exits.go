@@ -1,11 +1,11 @@
 package endpoint
 
 import (
-	"fmt"
 	"sync/atomic"
 	"time"
 
 	"railyard/endpoint/internal/locate"
+	"railyard/internal/cause"
 	"railyard/internal/outbound"
 	"railyard/internal/presence"
 	"railyard/rma"
@@ -16,8 +16,8 @@ import (
 // exitInterval is the pause between two checks of whether a silent peer refuses connections.
 const exitInterval = 200 * time.Millisecond
 
-var errExited = fmt.Errorf("the peer's process seems to have exited (%w): %w", locate.ErrAllRefused,
-	join(rma.ErrNoRoute, rma.ErrEndpointDown))
+var errExited = cause.New("connection refused: the peer's process seems to have exited",
+	locate.ErrAllRefused, rma.ErrNoRoute, rma.ErrEndpointDown)
 
 // refusalChecks is the state of the goroutine that checks. Its results go to package presence.
 type refusalChecks struct {

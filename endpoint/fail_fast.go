@@ -3,9 +3,9 @@ package endpoint
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"time"
 
+	"railyard/internal/cause"
 	"railyard/internal/hostapi"
 	"railyard/internal/outbound"
 	"railyard/internal/presence"
@@ -14,8 +14,8 @@ import (
 
 // This file turns away a caller that has another node to try, if the peer has a session but would keep it waiting.
 
-var errDeclining = fmt.Errorf("the peer is silent, and turns new connections away, as a process does while it starts: %w",
-	join(rma.ErrNoRoute, rma.ErrEndpointDown))
+var errDeclining = cause.New("the peer is silent, and turns new connections away, as a process does while it starts",
+	rma.ErrNoRoute, rma.ErrEndpointDown)
 
 // CheckAvailable implements hostapi.Endpoint.
 func (h hostView) CheckAvailable(ctx context.Context, need hostapi.Need) error {
@@ -42,7 +42,7 @@ func (e *Endpoint) checkStart(ctx context.Context) error {
 	peer, until := e.outbox.Peer(), time.Duration(e.startCheckEnds.Load())
 	err := e.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) { return !peer.Starting() || now >= until, until })
 	if peer.Starting() {
-		return connectError(e.address, errStarting, rma.ErrNoRoute, err)
+		return connectError(errStarting, rma.ErrNoRoute, err)
 	}
 	return nil
 }

@@ -1,14 +1,15 @@
 package endpoint
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"net"
 
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/session"
+	"railyard/internal/cause"
 	"railyard/internal/paths"
 	"railyard/internal/presence"
 	"railyard/rail"
@@ -28,9 +29,9 @@ type RefusedError struct {
 	Reason string
 }
 
-// Error gives the reason, and names the other node.
+// Error returns the reason.
 func (r *RefusedError) Error() string {
-	return fmt.Sprintf("%s (%s in the handshake with node %s)", r.Reason, r.Code, r.Peer)
+	return cmp.Or(cause.Printable(r.Reason), r.Code.String())
 }
 
 // FailureClass implements rail.Classed. Only a version mismatch is permanent; any other refusal is worth another attempt.
@@ -154,14 +155,14 @@ func (e handshakeEndpoint) Notify(event handshake.Event) {
 	case handshake.PeerDraining:
 		e.outbox.Peer().Note(presence.Marked)
 	case handshake.SessionLost:
-		cause := fmt.Errorf("node %s has ended the session: %w", e.address, rma.ErrEndpointDown)
+		cause := cause.New("the peer has ended the session", rma.ErrEndpointDown)
 		e.root.Send(e.pid, &sessionLost{id: event.Session, cause: cause})
 	case handshake.PeerFull:
 		e.root.Send(e.pid, &sessionLost{id: event.Session, cause: join(event.Cause, rma.ErrLimit, rma.ErrNoRoute)})
 	case handshake.ReplacedByPeer:
-		e.end(fmt.Errorf("node %s opened a new session: %w", e.address, rma.ErrEndpointDown))
+		e.end(cause.New("the peer has opened a new session", rma.ErrEndpointDown))
 	case handshake.ReplacedByRestart:
-		e.end(fmt.Errorf("node %s opened a new session: %w", e.address, rma.ErrPeerRestarted))
+		e.end(rma.ErrPeerRestarted)
 	case handshake.ReplacementRefused:
 		e.probeRails()
 	case handshake.Yielded:

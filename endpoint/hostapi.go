@@ -3,7 +3,6 @@ package endpoint
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"railyard/internal/feature"
@@ -53,7 +52,7 @@ func (h hostView) PeerClock() *peerclock.Offset {
 func (h hostView) Send(m *outbound.Message) (caughtUp <-chan struct{}, err error) {
 	caughtUp, err = h.e.trySend(m)
 	if err != nil && errors.Is(err, outbound.ErrStopped) {
-		err = fmt.Errorf("message to %s: %w", m.Target.S, h.e.Err())
+		err = h.e.Err()
 	}
 	return caughtUp, err
 }

@@ -203,7 +203,7 @@ func (m *Manager) create(ctx context.Context, address string, opener bool, init 
 		if m.phase.Reached(shutdown.Closing) { // the node actor has stopped
 			cause = rma.ErrShutdown
 		}
-		return nil, fmt.Errorf("spawning the endpoint actor for %s: %w", address, join(cause, err))
+		return nil, fmt.Errorf("spawning the endpoint actor: %w", join(cause, err))
 	}
 	e.mu.Lock()
 	added := e.endCause() == nil && m.peers.add(e) // its actor may have failed already

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"railyard/internal/cause"
 	"railyard/internal/cleanup"
 	"railyard/internal/feature"
 	"railyard/internal/outbound"
@@ -58,8 +59,10 @@ func (m *Manager) shutdown(ctx context.Context) error {
 		m.goroutines.wait()
 		return err
 	})
-	return join(unfinished, m.losses.err(), released) // only now have the resolvers reported all their losses
+	return cause.During("shutdown", join(unfinished, m.losses.err(), released)) // only now have the resolvers reported all their losses
 }
+
+var errNeverConnected = cause.New("this node has shut down before it could connect", rma.ErrShutdown, cause.ErrUnreached)
 
 // lastAttempt bounds how long Shutdown waits for connections if no message of the application needs them.
 const lastAttempt = 4 * time.Second
@@ -211,7 +214,7 @@ func (d *departures) flushLobby(ctx context.Context) {
 	unsent := m.lobby.lock().GiveUpUnlinked()
 	m.lobby.unlock()
 	for _, a := range unsent {
-		m.leftLobby(a, fmt.Errorf("not connected to %s: %w", a.Address, rma.ErrShutdown))
+		m.leftLobby(a, errNeverConnected)
 	}
 	d.flushed <- make(chan struct{})
 }
@@ -283,7 +286,7 @@ func (r *Route) awaitNextSession(ctx context.Context, e *Endpoint) error {
 		case <-ctx.Done():
 		}
 	}
-	return fmt.Errorf("connecting to %s: %w", r.address, rma.ErrShutdown)
+	return errNeverConnected
 }
 
 // admits reports whether a peer may open a session. During the flush, only one may for which messages wait: it may be behind NAT.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"railyard/endpoint/internal/nics"
+	"railyard/internal/cause"
 	"railyard/internal/paths"
 	"railyard/rail"
 )
@@ -24,7 +25,7 @@ func (m *Manager) openNICs() (err error) {
 		Go: m.track, Now: m.now, Events: m.cfg.Events, Log: m.log,
 	})
 	if err != nil {
-		return fmt.Errorf("%w: Rails: %w", ErrConfig, err)
+		return cause.Mark(fmt.Errorf("Config.Rails: %w", err), ErrConfig)
 	}
 	return nil
 }

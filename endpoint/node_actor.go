@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/rmaport"
+	"railyard/internal/cause"
 	"railyard/internal/protoactor"
 	"railyard/rail"
 	"railyard/rma"
@@ -44,7 +45,7 @@ func (n *nodeActor) Receive(ctx actor.Context) {
 			// A rail actor that panics loses its connection and is restarted, without a limit on the number of restarts.
 			actor.WithSupervisor(actor.NewRestartingStrategy()))
 		m.e.pid = ctx.SpawnPrefix(props, "endpoint-")
-		m.e.port = n.m.ports().Open(m.e.pid, m.e.startRequested)
+		m.e.port = n.m.ports().Open(m.e.pid, m.e.address, m.e.startRequested)
 		n.endpoints[m.e.pid.GetId()] = m.e
 		ctx.Respond(&spawned{})
 	case *rail.CardsChanged:
@@ -75,7 +76,7 @@ func (n *nodeActor) HandleFailure(system *actor.ActorSystem, sup actor.Superviso
 	message = actor.UnwrapEnvelopeMessage(message)
 	n.m.log.Error("internal panic in the endpoint actor; closing the endpoint", zap.String("peer", e.address),
 		zap.Any("panic", reason), zap.String("message", fmt.Sprintf("%T", message)))
-	cause := fmt.Errorf("internal panic in the endpoint (%v): %w", reason, rma.ErrEndpointDown)
+	cause := cause.Reword(rma.ErrEndpointDown, "internal panic in the endpoint (%v)", reason)
 	root, self := system.Root, n.m.node
 	e.depart(cause, func() {
 		e.abandonMessage(message, rma.Unknown(cause))

@@ -3,7 +3,6 @@ package endpoint
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"railyard/endpoint/session"
@@ -12,7 +11,7 @@ import (
 )
 
 // ErrWrongNode means that the PID given to rma.Notify is not at the node that the put goes to. Nothing was written.
-var ErrWrongNode = errors.New("endpoint: the PID to notify is not at the put's target node")
+var ErrWrongNode = errors.New("the PID to notify is not at the put's target node")
 
 // notificationGate lets the outbox delay a put for the sake of its notification. The session calls it with the endpoint's lock held.
 type notificationGate struct {
@@ -60,7 +59,7 @@ func (e *Endpoint) checkAddress(address string) {
 		e.announceAlias(ctx, c) // the put is for this node whatever becomes of the address
 	}
 	if err != nil || c.Node != e.address || !e.m.Route(address).link(e, sighting{c, asked}) {
-		err = fmt.Errorf("notify at %s, put to %s: %w", address, e.address, join(ErrWrongNode, cause.Hide(err)))
+		err = cause.Reword(join(ErrWrongNode, cause.Hide(err)), "%v, but at %s", ErrWrongNode, address)
 	}
 	e.withOutbox(func(now time.Duration) { e.outbox.AddressChecked(now, address, err) })
 }

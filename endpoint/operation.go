@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint/session"
+	"railyard/internal/cause"
 	"railyard/internal/hostapi"
 	"railyard/internal/outbound"
 	"railyard/internal/sessionapi"
@@ -40,17 +41,28 @@ func (o *operation) complete(err error) {
 	}
 }
 
-// failure wraps err in an rma.OpError. It is a function of its own so that the target of errors.As is allocated only on failure.
+// failure wraps err in an rma.OpError.
 func (o *operation) failure(err error) error {
-	var typed *rma.OpError
-	if errors.As(err, &typed) {
-		return err
+	if typed, ok := errors.AsType[*rma.OpError](err); ok {
+		return o.rename(typed, err)
 	}
 	failed := &rma.OpError{Op: o.Kind().String(), Err: err}
 	if o.s != nil { // a failed operation's record is never recycled; its ID is 0 if it did not start
 		failed.ID = o.s.ID
 	}
-	return failed
+	return cause.AtPeer(failed, o.e.address)
+}
+
+// rename adds the peer to an error for which the session has made the rma.OpError. It may have added an unknown outcome to that.
+func (o *operation) rename(typed *rma.OpError, err error) error {
+	named := cause.AtPeer(typed, o.e.address)
+	switch {
+	case error(typed) == err: //nolint:errorlint // whether it is wrapped is the question
+		return named
+	case errors.Is(err, rma.ErrOutcomeUnknown):
+		named = rma.Unknown(named)
+	}
+	return cause.Mark(named, err)
 }
 
 // init sets up the handle, whose Cancel then calls CancelOp.
@@ -81,12 +93,12 @@ func (e *Endpoint) newOperation(c *rma.OpConfig) (*operation, error) {
 		return o, fmt.Errorf("notification: %w", err)
 	}
 	if len(m.Payload)+len(m.Headers) > wire.MaxInline {
-		return o, fmt.Errorf("notification of %d bytes exceeds the limit of %d: %w", len(m.Payload), wire.MaxInline, rma.ErrTooLarge)
+		return o, cause.Reword(rma.ErrTooLarge, "notification of %d bytes exceeds the limit of %d", len(m.Payload), wire.MaxInline)
 	}
 	for _, name := range []*Ref{m.Target, m.Sender, m.Type} {
 		if name != nil && len(name.S) > wire.MaxName {
-			return o, fmt.Errorf("name of %d bytes in a notification exceeds the limit of %d: %w",
-				len(name.S), wire.MaxName, rma.ErrTooLarge)
+			return o, cause.Reword(rma.ErrTooLarge, "name of %d bytes in a notification exceeds the limit of %d",
+				len(name.S), wire.MaxName)
 		}
 	}
 	n := &session.Message{Target: session.Inline(m.Target.S), Type: &session.Name{S: m.Type.S}, Headers: m.Headers, Payload: m.Payload}
@@ -165,7 +177,7 @@ func (e *Endpoint) start(c *rma.OpConfig, opts ...rma.Option) *operation {
 		o, err = e.begin(o, c)
 	}
 	if err != nil {
-		o.Complete(&rma.OpError{Op: c.Kind.String(), Err: err})
+		o.Complete(e.opError(c.Kind, err))
 	}
 	return o
 }
@@ -250,16 +262,17 @@ func (e *Endpoint) Flush(ctx context.Context) error {
 func (e *Endpoint) run(ctx context.Context, c *rma.OpConfig, opts ...rma.Option) error {
 	if c.Kind != rma.FlushOp {
 		if err := (hostView{e}).CheckAvailable(ctx, hostapi.NeedsMemory); err != nil && ctx.Err() == nil {
-			return &rma.OpError{Op: c.Kind.String(), Err: err}
+			return e.opError(c.Kind, err)
 		}
 	}
 	if err := ctx.Err(); err != nil { // once sent, it could only be canceled with the peer's help
-		return fmt.Errorf("%w: %w", &rma.OpError{Op: c.Kind.String(), Err: rma.ErrCanceled}, err)
+		return e.abandoned(c.Kind, e.opError(c.Kind, rma.ErrCanceled), cause.Ended(err, nil))
 	}
 	op := e.start(c, opts...)
 	if op.await(ctx.Done()); op.Finished() {
 		return op.Err()
 	}
+	ended := hostView{e}.Explain(ctx.Err(), errUnfinished)
 	// The context that bounds the cancel cannot be the one that has ended.
 	wait, done := context.WithTimeout(context.WithoutCancel(ctx), e.m.cfg.CancelWait)
 	defer done()
@@ -267,5 +280,5 @@ func (e *Endpoint) run(ctx context.Context, c *rma.OpConfig, opts ...rma.Option)
 	if op.Err() == nil {
 		return err
 	}
-	return fmt.Errorf("%w: %w", op.Err(), ctx.Err())
+	return e.abandoned(c.Kind, op.Err(), ended)
 }

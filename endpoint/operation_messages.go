@@ -29,7 +29,7 @@ func (e *Endpoint) startRequested(c *rma.OpConfig, done func(error)) (cancel fun
 		err = e.enqueue(o, c)
 	}
 	if err != nil {
-		done(&rma.OpError{Op: c.Kind.String(), Err: err})
+		done(e.opError(c.Kind, err))
 		return func() {}
 	}
 	return func() {

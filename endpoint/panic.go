@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/session"
+	"railyard/internal/cause"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -20,7 +21,7 @@ import (
 // failed session and complete the operations.
 
 // errBroken is the result of a call during which the session panicked.
-var errBroken = fmt.Errorf("endpoint: closed after an internal panic: %w", rma.ErrEndpointDown)
+var errBroken = cause.Reword(rma.ErrEndpointDown, "closed after an internal panic")
 
 // crashRecord preserves what callers may still ask about a session after it has panicked.
 //
@@ -80,14 +81,14 @@ func (e *Endpoint) handlePanic(bug any) {
 // replaceSession replaces the failed session with an empty, closed one. It is called with the lock held.
 func (e *Endpoint) replaceSession(bug any) *failedSession {
 	failed := &failedSession{s: e.s, links: e.links.allAttached()}
-	failed.cause = fmt.Errorf("internal panic in the session with %s (%v): %w", e.address, bug, rma.ErrEndpointDown)
+	failed.cause = cause.Reword(rma.ErrEndpointDown, "internal panic in the session (%v)", bug)
 	e.life.unwind(failed.cause)
 	e.outbox.Stop(failed.cause)
 	e.attempt("reading the counters of a failed session", func() { e.crash.saveStats(failed.s) })
 	e.attempt("reading the window of a failed session", func() { e.crash.saveWindow(failed.s) })
 	fresh, err := session.New(e.m.cfg.Session, e.m.regions)
 	if err != nil {
-		panic(fmt.Errorf("endpoint: validated session configuration was rejected: %w", err)) // Start has validated it
+		panic(fmt.Errorf("validated session configuration was rejected: %w", err)) // Start has validated it
 	}
 	fresh.Close(e.m.now(), failed.cause)
 	e.s = fresh

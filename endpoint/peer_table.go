@@ -2,13 +2,13 @@ package endpoint
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"railyard/endpoint/internal/handshake"
+	"railyard/internal/cause"
 	"railyard/internal/shutdown"
 	"railyard/rma"
 )
@@ -53,7 +53,7 @@ func (t *peerTable) reserve(ctx context.Context, address string) (release func()
 		case <-done:
 			return nil, handshake.ErrPeerExists
 		case <-ctx.Done():
-			return nil, fmt.Errorf("waiting for a concurrent connection to %s: %w", address, ctx.Err())
+			return nil, cause.New("waiting for a concurrent connection", ctx.Err())
 		}
 	}
 	defer t.mu.Unlock()
@@ -63,7 +63,7 @@ func (t *peerTable) reserve(ctx context.Context, address string) (release func()
 	case t.live[address] != nil:
 		return nil, handshake.ErrPeerExists
 	case len(t.live)+len(t.creating) >= t.limit:
-		return nil, fmt.Errorf("%d peers are connected (raise Config.MaxPeers): %w", t.limit, rma.ErrLimit)
+		return nil, cause.Reword(rma.ErrLimit, "%d peers are connected (raise Config.MaxPeers)", t.limit)
 	}
 	done := make(chan struct{})
 	t.creating[address] = done

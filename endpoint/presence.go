@@ -3,9 +3,9 @@ package endpoint
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
+	"railyard/internal/cause"
 	"railyard/internal/outbound"
 	"railyard/internal/presence"
 	"railyard/rma"
@@ -15,7 +15,7 @@ import (
 
 // This file connects sessions to package presence. It reports what each sees of its peer, and acts on the answers.
 
-var errPeerLeft = join(supervision.ErrGoodbye, rma.ErrEndpointDown)
+var errPeerLeft = cause.New("the peer has shut down", supervision.ErrGoodbye, rma.ErrEndpointDown)
 
 // presenceLimits returns the settings that package presence needs. The defaults must have been applied.
 func (c *Config) presenceLimits() presence.Limits {
@@ -59,10 +59,9 @@ func (e *Endpoint) endIfGone(refusal error) {
 	switch {
 	case !e.givenUp(presence.Watch):
 	case e.peerHasLeft():
-		e.end(fmt.Errorf("node %s has shut down: %w", e.address, errPeerLeft))
+		e.end(errPeerLeft)
 	default:
-		e.end(fmt.Errorf("every address of %s refuses connections (Config.EndOnRefusal): %w",
-			e.address, join(rma.ErrEndpointDown, refusal)))
+		e.end(cause.New("every address of the peer refuses connections (Config.EndOnRefusal)", rma.ErrEndpointDown, refusal))
 	}
 }
 
@@ -100,6 +99,9 @@ func (v managerView) SaidGoodbye(address string, process wire.NodeID) bool {
 	return v.m.absentPeer(address).SaidGoodbye(process)
 }
 
+// Leaving implements hostapi.Endpoint.
+func (h hostView) Leaving() bool { return h.e.outbox.Peer().Leaving() }
+
 // AwaitExit implements hostapi.Endpoint.
 func (h hostView) AwaitExit(ctx context.Context, kind presence.Kind) error {
 	e := h.e
@@ -113,7 +115,7 @@ func (h hostView) AwaitExit(ctx context.Context, kind presence.Kind) error {
 			return nil
 		case <-blocked:
 		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", outbound.ErrPeerLeaving, ctx.Err())
+			return cause.Ended(ctx.Err(), outbound.ErrPeerLeaving)
 		}
 	}
 	return nil

@@ -168,10 +168,10 @@ func (d *railDriver) carryOut(ctx actor.Context, action railset.Action) {
 		e.checkForRefusals()
 		e.watchAliases()
 	case railset.OutageExpired:
-		e.end(outageError{fmt.Errorf("%s was unreachable on all rails for %s (Config.OutageLimit): %w",
-			e.address, e.m.cfg.OutageLimit, join(e.unreachable(), a.LastFailure))})
+		text := fmt.Sprintf("unreachable for %s (Config.OutageLimit)", e.m.cfg.OutageLimit)
+		e.end(outageError{withLastFailure(text, e.unreachable(), a.LastFailure)})
 	case railset.AllGivenUp:
-		e.depart(fmt.Errorf("the supervision policy stopped every rail to %s: %w", e.address, join(e.unreachable(), a.LastFailure)), nil)
+		e.depart(withLastFailure("the supervision policy stopped every rail", e.unreachable(), a.LastFailure), nil)
 	case railset.Warn:
 		e.warnOfPaths(a)
 	case railset.LogError:

@@ -1,11 +1,11 @@
 package endpoint
 
 import (
-	"fmt"
 	"math"
 	"slices"
 	"time"
 
+	"railyard/internal/cause"
 	"railyard/internal/outbound"
 	"railyard/internal/presence"
 	"railyard/rma"
@@ -31,7 +31,7 @@ func (v managerView) Dismiss(address string, wait time.Duration) {
 	m.lobby.unlock()
 	m.track(func() {
 		for _, a := range unsent {
-			m.leftLobby(a, fmt.Errorf("the cluster has removed the member %s: %w", address, rma.ErrNoRoute))
+			m.leftLobby(a, cause.New("the cluster has removed the member", rma.ErrNoRoute))
 		}
 		if e != nil {
 			e.giveUpDeferred() // its next process is no member
@@ -101,7 +101,7 @@ func (e *Endpoint) dismiss(wait time.Duration) {
 	if e.waitUntil(e.m.ctx, r.over(true, false)) != nil {
 		return
 	}
-	cause := fmt.Errorf("the cluster has removed the member %s: %w", e.address, e.unreachable())
+	cause := cause.New("the cluster has removed the member", e.unreachable())
 	if r.heard && !e.silent() {
 		e.depart(orderlyEnd{cause}, nil)
 	} else {

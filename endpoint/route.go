@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"railyard/internal/cause"
 	"railyard/internal/outbound"
 	"railyard/internal/presence"
 	"railyard/rma"
@@ -199,7 +200,7 @@ func (r *Route) awaitBacklog(ctx context.Context, m *outbound.Message, p cyclePo
 	if !errors.Is(refusal, outbound.ErrConnecting) {
 		r.noteHeldUp(m, p)
 		if r.m.now() >= askAgain {
-			return fmt.Errorf("%w; the peer has gone: %w", refusal, rma.ErrNoRoute)
+			return cause.Mark(fmt.Errorf("the peer has gone, and %w", refusal), rma.ErrNoRoute)
 		}
 	}
 	again := r.m.at(askAgain)
@@ -210,7 +211,7 @@ func (r *Route) awaitBacklog(ctx context.Context, m *outbound.Message, p cyclePo
 	case <-again:
 	case <-ctx.Done():
 		if !m.Wait.Waits() || m.Wait == outbound.Blocking && m.Receipt != nil { // a caller no longer wants its request to run
-			return fmt.Errorf("%w: %w", refusal, ctx.Err())
+			return cause.Ended(ctx.Err(), refusal)
 		}
 		m.Wait = outbound.Expired
 	}

@@ -180,9 +180,10 @@ func (e *Endpoint) awaitCredit(ctx context.Context, m *outbound.Message, p cycle
 				e.withOutbox(func(now time.Duration) { e.outbox.Release(now, w) })
 			}
 		case <-ctx.Done():
-			inCycle, cause := p.awaited != nil && p.awaited(), ctx.Err()
-			e.withOutbox(func(now time.Duration) { e.outbox.Expire(now, w, inCycle, cause) })
-			return <-result
+			inCycle := p.awaited != nil && p.awaited()
+			end := ctx.Err()
+			e.withOutbox(func(now time.Duration) { e.outbox.Expire(now, w, inCycle, end) })
+			return e.blameOutage(<-result, end)
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 // goodbyeTimeout bounds the wait for the peer to close its connections after a goodbye. A peer that receives one does so at once.
 const goodbyeTimeout = 500 * time.Millisecond
 
-var errStuck = fmt.Errorf("the peer's actors have stopped processing messages: %w", rma.ErrWindowFull)
+var errStuck = cause.Reword(rma.ErrWindowFull, "the peer's actors have stopped processing messages")
 
 // isFlushing reports whether a shutdown has stopped passing the lobby's messages to the endpoint.
 func (e *Endpoint) isFlushing() (flushing bool) {
@@ -94,7 +94,7 @@ func (d *departure) finishWork(ctx context.Context) error {
 		}
 	})
 	if err != nil {
-		return fmt.Errorf("shutdown with traffic still in flight to %s: %w", d.address, err)
+		return fmt.Errorf("traffic to %s was still in flight: %w", d.address, err)
 	}
 	return nil
 }

@@ -31,7 +31,7 @@ func (d *departure) finishTransfers(ctx context.Context) error {
 		}
 	})
 	if err != nil {
-		return fmt.Errorf("shutdown with an unfinished put, get or large message of %s: %w", d.address, err)
+		return fmt.Errorf("a put, get or large message of %s was unfinished: %w", d.address, err)
 	}
 	return nil
 }

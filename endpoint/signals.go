@@ -2,9 +2,9 @@ package endpoint
 
 import (
 	"context"
-	"fmt"
 	"sync/atomic"
 
+	"railyard/internal/cause"
 	"railyard/rma"
 )
 
@@ -80,7 +80,7 @@ func (e *Endpoint) waitUp(ctx context.Context) error {
 	case <-e.signals.down:
 		return e.Err()
 	case <-ctx.Done():
-		return connectError(e.address, e.railFailure(), rma.ErrNoRoute, endOf(ctx))
+		return connectError(e.railFailure(), rma.ErrNoRoute, endOf(ctx))
 	}
 }
 
@@ -97,7 +97,7 @@ func (e *Endpoint) waitQuiet(ctx context.Context) error {
 		select {
 		case <-quieted:
 		case <-ctx.Done():
-			return fmt.Errorf("waiting for the previous endpoint to %s to close: %w", e.address, ctx.Err())
+			return cause.New("waiting for the previous session to close", ctx.Err())
 		}
 	}
 }

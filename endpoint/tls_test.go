@@ -119,11 +119,11 @@ func TestTLSAcceptorRefusesBadCertificates(t *testing.T) {
 			cfg.RootCAs = good.Pool()
 			cfg.ClientCAs = cfg.RootCAs
 			return cfg
-		}, "remote error: tls", "certificate signed by unknown authority"},
-		{"an expired certificate", func(t testing.TB) *tls.Config { return expiredTLS(t, good) }, "remote error: tls", "expired"},
+		}, "rejected this node's certificate", "certificate signed by unknown authority"},
+		{"an expired certificate", func(t testing.TB) *tls.Config { return expiredTLS(t, good) }, "rejected this node's certificate", "expired"},
 		{"a certificate for another name", func(t testing.TB) *tls.Config { return nodeTLS(t, good, "elsewhere.example") },
 			"the certificate is not valid for node", "the certificate is not valid for node"},
-		{"no certificate", func(t testing.TB) *tls.Config { return serverOnlyTLS(t, good) }, "remote error: tls", "didn't provide a certificate"},
+		{"no certificate", func(t testing.TB) *tls.Config { return serverOnlyTLS(t, good) }, "rejected this node's certificate", "didn't provide a certificate"},
 		{"no TLS", func(testing.TB) *tls.Config { return nil }, "plaintext rail to a node that requires TLS",
 			"plaintext rail to a node that requires TLS"},
 	} {
@@ -160,9 +160,9 @@ func TestTLSDialerRefusesBadCertificates(t *testing.T) {
 		refusing string // expected in b's log
 	}{
 		"a certificate of another authority": {func(t testing.TB) *tls.Config { return nodeTLS(t, authority(t), "127.0.0.1") },
-			"certificate signed by unknown authority", "remote error: tls"},
-		"an expired certificate":         {func(t testing.TB) *tls.Config { return expiredTLS(t, good) }, "expired", "remote error: tls"},
-		"a certificate for another name": {func(t testing.TB) *tls.Config { return nodeTLS(t, good, "10.1.2.3") }, "127.0.0.1", "remote error: tls"},
+			"certificate signed by unknown authority", "rejected this node's certificate"},
+		"an expired certificate":         {func(t testing.TB) *tls.Config { return expiredTLS(t, good) }, "expired", "rejected this node's certificate"},
+		"a certificate for another name": {func(t testing.TB) *tls.Config { return nodeTLS(t, good, "10.1.2.3") }, "127.0.0.1", "rejected this node's certificate"},
 		"no TLS":                         {func(testing.TB) *tls.Config { return nil }, "the peer offers no TLS", "the peer requires TLS"},
 	} {
 		t.Run(name, func(t *testing.T) {

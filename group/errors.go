@@ -15,13 +15,13 @@ var (
 	// ErrStopped means that the group has ended. It comes with the reason, unless that was [Group.Stop].
 	ErrStopped = errors.New("group: stopped")
 	// ErrNotLive means that a member was not called, because it is not [Live].
-	ErrNotLive = errors.New("group: member is not live")
+	ErrNotLive = errors.New("member is not live")
 	// ErrExited means that a member's actor has stopped without a panic, and the group had not asked for that.
-	ErrExited = errors.New("group: member has exited")
+	ErrExited = errors.New("member has exited")
 	// ErrSilent means that a broadcast did not wait for a node that had stopped answering. It comes with rma.ErrOutcomeUnknown.
-	ErrSilent = errors.New("group: member's node does not answer")
+	ErrSilent = errors.New("member's node does not answer")
 	// ErrTooFew means that too few members were live, or have succeeded.
-	ErrTooFew = errors.New("group: too few members")
+	ErrTooFew = errors.New("too few members")
 )
 
 // Errors has the error of each member that failed, by rank. Get it with errors.As. errors.Is matches what any of them matches.

@@ -133,7 +133,8 @@ func (o *offered) drop(c actor.Context, err error) {
 }
 
 // HandleFailure implements actor.SupervisorStrategy.
-func (h *host) HandleFailure(_ *actor.ActorSystem, s actor.Supervisor, child *actor.PID, _ *actor.RestartStatistics, reason, _ any) {
+func (h *host) HandleFailure(system *actor.ActorSystem, s actor.Supervisor, child *actor.PID, _ *actor.RestartStatistics, reason, _ any) {
+	system.EventStream.Publish(&actor.SupervisorEvent{Child: child, Reason: reason, Directive: actor.StopDirective})
 	h.panicked = describePanic(reason)
 	s.StopChildren(child)
 }

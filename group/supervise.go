@@ -14,6 +14,7 @@ import (
 
 	"railyard/actors"
 	"railyard/endpoint"
+	"railyard/internal/cause"
 	"railyard/rma"
 	"railyard/supervision"
 )
@@ -62,7 +63,7 @@ func (r *rank) status() Member {
 func (r *rank) notLive() error {
 	reason := string(r.State)
 	if r.Err != nil {
-		reason += ": " + r.Err.Error()
+		reason += ": " + cause.Bare(r.Err).Error()
 	} else if r.State == Starting && r.obstacle != "" {
 		reason += ": " + r.obstacle
 	}
@@ -188,7 +189,7 @@ func (g *Group) spawn(ctx context.Context, r *rank) (in *incarnation, stop func(
 	in.session, err = g.node.Connect(brief, address)
 	if errors.Is(err, context.DeadlineExceeded) {
 		g.mu.Lock()
-		r.obstacle = err.Error()
+		r.obstacle = cause.Bare(err).Error()
 		g.mu.Unlock()
 		in.session, err = g.node.Connect(ctx, address)
 	}
@@ -304,7 +305,7 @@ func (g *Group) retire(ctx context.Context, in *incarnation, record *supervision
 	r.running = nil
 	g.mu.Unlock()
 	if d.Action == supervision.Escalate {
-		g.end(fmt.Errorf("%w by its policy: %s at %s: %s", ErrStopped, f.Rail, r.Address, err.Error()))
+		g.end(fmt.Errorf("%w by its policy: %s at %s: %s", ErrStopped, f.Rail, r.Address, cause.Bare(err).Error()))
 	}
 	return d
 }

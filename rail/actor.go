@@ -1,6 +1,7 @@
 package rail
 
 import (
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/internal/cause"
 	"railyard/supervision"
 	"railyard/wire"
 )
@@ -247,7 +249,7 @@ func (c *transportChild) cancelRedial() {
 }
 
 // setState changes and logs the state. cause, if not nil, is why the rail is not up.
-func (r *railActor) setState(s State, cause error) {
+func (r *railActor) setState(s State, why error) {
 	if s == r.state {
 		return
 	}
@@ -255,8 +257,11 @@ func (r *railActor) setState(s State, cause error) {
 	if r.current != nil {
 		fields = append(fields, zap.Uint64("generation", uint64(r.current.attempt.Load().generation)))
 	}
-	if cause != nil {
-		fields = append(fields, zap.Error(cause))
+	if f, ok := errors.AsType[*supervision.Failure](why); ok && f.Err != nil { // the other fields name the rail
+		why = f.Err
+	}
+	if why != nil {
+		fields = append(fields, zap.Error(cause.Brief(why)))
 	}
 	r.log.Info("rail "+s.String(), fields...)
 	r.state, r.since = s, r.cfg.Clock()

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"railyard/internal/cause"
 	"railyard/supervision"
 	"railyard/wire"
 )
@@ -91,7 +92,7 @@ func (a *attempt) dial() (link Link, err error) {
 	defer done()
 	conn, err := a.cfg.Kind.Dial(ctx, a.cfg.Local, a.cfg.Remote)
 	if err != nil {
-		return nil, fmt.Errorf("rail: cannot connect: %w", err)
+		return nil, cause.Brief(err)
 	}
 	if !a.adopt(conn) {
 		return nil, ErrStopped
@@ -108,16 +109,15 @@ func (a *attempt) join(conn Conn) (Link, error) {
 	killed := !stopKill()
 	if err != nil {
 		if killed && a.ctx.Err() == nil && !errors.Is(err, context.DeadlineExceeded) {
-			err = fmt.Errorf("%w (%w)", err, context.DeadlineExceeded)
+			err = cause.New("no response to the handshake", err, context.DeadlineExceeded)
 		}
-		return nil, fmt.Errorf("%w (in the handshake of a rail to %s)", err, a.cfg.Remote)
+		return nil, err
 	}
 	if !a.markJoined() {
 		return nil, ErrStopped
 	}
 	if killed {
-		return nil, fmt.Errorf("rail: handshake with %s timed out after %s: %w",
-			a.cfg.Remote, a.cfg.HandshakeTimeout, context.DeadlineExceeded)
+		return nil, cause.Reword(context.DeadlineExceeded, "the handshake timed out after %s", a.cfg.HandshakeTimeout)
 	}
 	return link, nil
 }

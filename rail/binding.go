@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"railyard/internal/cause"
 )
 
 // Names of the built-in transports.
@@ -149,7 +151,7 @@ func (b Binding) validateTCP() error {
 	}
 	ap, err := netip.ParseAddrPort(b.Address)
 	if err != nil {
-		return refuse("Address", b.Address, `must be "ip:port" of a local NIC, such as "10.0.0.1:7400": `+err.Error())
+		return refuse("Address", b.Address, `must be "ip:port" of a local NIC, such as "10.0.0.1:7400", with a port of up to 65535`)
 	}
 	if ap.Addr().IsMulticast() {
 		return refuse("Address", b.Address, "must not be a multicast address")
@@ -229,13 +231,13 @@ func ValidateBindings(bindings []Binding, kinds ...string) error {
 			continue
 		}
 		if first, twice := seen[identity]; twice {
-			return fmt.Errorf("%w: rails %d and %d both use %s (each needs its own NIC or port)",
-				ErrBinding, first, i, b)
+			return cause.Reword(ErrBinding, "rails %d and %d both use %s (each needs its own NIC or port)",
+				first, i, b)
 		}
 		seen[identity] = i
 	}
 	if len(bindings) > 0 && !slices.ContainsFunc(bindings, func(b Binding) bool { return b.Role != ContactOnly }) {
-		return fmt.Errorf("%w: every rail is contact-only: name one that may carry data", ErrBinding)
+		return cause.Reword(ErrBinding, "every rail is contact-only: name one that may carry data")
 	}
 	return nil
 }
@@ -260,5 +262,5 @@ func (b Binding) identity() (name string, fixed bool) {
 }
 
 func refuse(field, value, advice string) error {
-	return fmt.Errorf("%w: %s is %q: %s", ErrBinding, field, value, advice)
+	return cause.Reword(ErrBinding, "%s is %q: %s", field, value, advice)
 }

@@ -10,25 +10,25 @@ import (
 
 // ErrNotNeeded is returned by Joiner.Join if the suspect connection has answered while its replacement was being dialed. It does not count
 // as a failure.
-var ErrNotNeeded = errors.New("rail: replacement connection dropped because the old one recovered")
+var ErrNotNeeded = errors.New("replacement connection dropped because the old one recovered")
 
 // ErrSuperseded is the cause of a generation's end if a newer one replaces it.
-var ErrSuperseded = errors.New("rail: connection replaced by a newer one")
+var ErrSuperseded = errors.New("connection replaced by a newer one")
 
 // ErrStopped is the cause of a generation's end if its transport, rail or endpoint is stopped.
-var ErrStopped = errors.New("rail: stopped locally")
+var ErrStopped = errors.New("stopped locally")
 
 // errRestarted is the cause of a generation's end if its rail actor panics.
 var errRestarted = &PanicError{Value: "rail: actor restarted"}
 
 // The causes of RailNeverUp for a rail that has had no failure.
 var (
-	errNotDialed    = errors.New("rail: not dialed by the peer (check its NIC and route)")
-	errStillDialing = errors.New("rail: first dial still in progress (check the NIC and route)")
+	errNotDialed    = errors.New("not dialed by the peer (check its NIC and route)")
+	errStillDialing = errors.New("first dial still in progress (check the NIC and route)")
 )
 
 // errRetired is the cause of a generation's end if the session gives none.
-var errRetired = errors.New("rail: connection retired by the session")
+var errRetired = errors.New("connection retired by the session")
 
 // PanicError is a panic that a connection's goroutine has recovered, so that it ends one generation instead of the process.
 type PanicError struct {

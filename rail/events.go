@@ -26,7 +26,7 @@ const (
 	// RailRejoined means that the rail reconnected after Outage.
 	RailRejoined
 	// RailRetired means that both ends agree on what the failed connection delivered, and other rails take over the rest. It sets
-	// InFlight, Rerouted and Gap.
+	// InFlight, Rerouted, Gap and Stall.
 	RailRetired
 	// RailGaveUp means that the policy stopped the rail for the rest of the session.
 	RailGaveUp
@@ -100,14 +100,16 @@ type Event struct {
 	Class supervision.Class
 	// InFlight are the bytes that were unacknowledged when the rail went down (RailDown, RailRetired).
 	InFlight uint64
-	// Rerouted is the part of InFlight that had not arrived. Gap is the stall, from the last byte received on the failed rail
-	// until another could take over (RailRetired).
+	// Rerouted is the part of InFlight that had not arrived. Gap is the time from the last byte received on the failed rail
+	// until its connection was retired (RailRetired).
 	Rerouted uint64
 	Gap      time.Duration
 	// Outage is how long the rail was down (RailRejoined).
 	Outage time.Duration
 	// Missed counts the events that this subscriber lost just before this one because it was slow.
 	Missed uint64
+	// Stall is the part of Gap for which traffic waited. A recall usually moves that to other rails much earlier (RailRetired).
+	Stall time.Duration
 }
 
 // String formats the event as one log line.

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"railyard/internal/cause"
 )
 
 // This file is deterministic, so that the simulator can run it: it has no clock and no goroutine. Callers pass in the monotonic time since
@@ -64,24 +66,24 @@ func (c HealthConfig) Validate() error {
 	c = c.WithDefaults()
 	switch {
 	case c.Beat < time.Millisecond:
-		return fmt.Errorf("%w: Beat is %s: must be at least 1ms", ErrHealth, c.Beat)
+		return cause.Reword(ErrHealth, "Beat is %s: must be at least 1ms", c.Beat)
 	case c.IdleBeat < c.Beat:
-		return fmt.Errorf("%w: IdleBeat %s is shorter than Beat %s", ErrHealth, c.IdleBeat, c.Beat)
+		return cause.Reword(ErrHealth, "IdleBeat %s is shorter than Beat %s", c.IdleBeat, c.Beat)
 	case c.ProcessBeat < c.IdleBeat:
-		return fmt.Errorf("%w: ProcessBeat %s is shorter than IdleBeat %s", ErrHealth, c.ProcessBeat, c.IdleBeat)
+		return cause.Reword(ErrHealth, "ProcessBeat %s is shorter than IdleBeat %s", c.ProcessBeat, c.IdleBeat)
 	case c.Floor <= c.Beat:
-		return fmt.Errorf("%w: Floor %s must be above Beat %s",
-			ErrHealth, c.Floor, c.Beat)
+		return cause.Reword(ErrHealth, "Floor %s must be above Beat %s",
+			c.Floor, c.Beat)
 	case c.Ceiling < c.Floor:
-		return fmt.Errorf("%w: Ceiling %s is below Floor %s", ErrHealth, c.Ceiling, c.Floor)
+		return cause.Reword(ErrHealth, "Ceiling %s is below Floor %s", c.Ceiling, c.Floor)
 	case c.Unmeasured < c.Floor || c.Unmeasured > c.Ceiling:
-		return fmt.Errorf("%w: Unmeasured %s is not between Floor %s and Ceiling %s",
-			ErrHealth, c.Unmeasured, c.Floor, c.Ceiling)
+		return cause.Reword(ErrHealth, "Unmeasured %s is not between Floor %s and Ceiling %s",
+			c.Unmeasured, c.Floor, c.Ceiling)
 	case c.Linger < 0, c.Late < 0, c.Glance < 0, c.Glance > c.Late:
-		return fmt.Errorf("%w: want 0 <= Linger (%s) and 0 <= Glance (%s) <= Late (%s)",
-			ErrHealth, c.Linger, c.Glance, c.Late)
+		return cause.Reword(ErrHealth, "want 0 <= Linger (%s) and 0 <= Glance (%s) <= Late (%s)",
+			c.Linger, c.Glance, c.Late)
 	case c.Stall < 1:
-		return fmt.Errorf("%w: Stall is %d: must be at least 1", ErrHealth, c.Stall)
+		return cause.Reword(ErrHealth, "Stall is %d: must be at least 1", c.Stall)
 	}
 	return nil
 }

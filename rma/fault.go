@@ -9,7 +9,7 @@ import (
 
 // ErrFault means that memory of the operation could not be read or written, at this node or at the peer: for example a mapping that is
 // read-only, or whose file was truncated. Part of the data may have been transferred; nothing lands afterwards, and nobody is notified.
-var ErrFault = errors.New("rma: memory fault: the buffer or region is not accessible")
+var ErrFault = errors.New("the region's owner cannot access its memory (is a mapped file truncated or read-only?)")
 
 // Probe reports whether the sealed plan may be written. It reads both ends of each source, which finds a truncated mapping before the
 // header of its frame is sent. If it returns false the caller reports 0 bytes written.

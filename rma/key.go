@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
+	"railyard/internal/cause"
 	"railyard/wire"
 )
 
@@ -101,7 +102,7 @@ func (k Key) MarshalBinary() ([]byte, error) { return k.AppendBinary(make([]byte
 // AppendBinary appends the result of MarshalBinary to b.
 func (k Key) AppendBinary(b []byte) ([]byte, error) {
 	if k.length == 0 || !k.rights.valid() {
-		return b, fmt.Errorf("rma: cannot marshal %s (use a key from Region.Key)", k)
+		return b, fmt.Errorf("cannot marshal %s (use a key from Region.Key)", k)
 	}
 	var out [KeySize]byte
 	out[0], out[1] = keyVersion, byte(k.rights)
@@ -115,14 +116,14 @@ func (k Key) AppendBinary(b []byte) ([]byte, error) {
 // UnmarshalBinary parses the output of MarshalBinary. On an error, which wraps [ErrMalformed], k is unchanged.
 func (k *Key) UnmarshalBinary(b []byte) error {
 	if len(b) != KeySize {
-		return fmt.Errorf("a key has %d bytes, not %d: %w", KeySize, len(b), ErrMalformed)
+		return cause.Reword(ErrMalformed, "a key has %d bytes, not %d", KeySize, len(b))
 	}
 	if b[0] != keyVersion {
-		return fmt.Errorf("key version %d, expected %d: %w",
-			b[0], keyVersion, ErrMalformed)
+		return cause.Reword(ErrMalformed, "key version %d, expected %d",
+			b[0], keyVersion)
 	}
 	if binary.BigEndian.Uint32(b[keyAtSum:]) != keySum(b) {
-		return fmt.Errorf("key checksum mismatch: %w", ErrMalformed)
+		return cause.Reword(ErrMalformed, "key checksum mismatch")
 	}
 	got := Key{
 		rights: Rights(b[1]),
@@ -132,11 +133,11 @@ func (k *Key) UnmarshalBinary(b []byte) error {
 	}
 	switch {
 	case b[2] != 0 || b[3] != 0:
-		return fmt.Errorf("key has reserved bytes set: %w", ErrMalformed)
+		return cause.Reword(ErrMalformed, "key has reserved bytes set")
 	case !got.rights.valid():
-		return fmt.Errorf("key has %s: %w", got.rights, ErrMalformed)
+		return cause.Reword(ErrMalformed, "key has %s", got.rights)
 	case got.length == 0:
-		return fmt.Errorf("key has zero length: %w", ErrMalformed)
+		return cause.Reword(ErrMalformed, "key has zero length")
 	}
 	*k = got
 	return nil

@@ -58,7 +58,7 @@ func (m *Mapping) Release() {
 // ErrStillMapped is returned by Revoke if an RDMA device refused both to deregister the memory and to stop its queue pairs, and by
 // Shutdown if the device has not responded in time. The key is revoked, but the memory should not be reused until the device has been
 // reset or removed.
-var ErrStillMapped = errors.New("rma: an RDMA device failed and may still access the memory")
+var ErrStillMapped = errors.New("an RDMA device failed and may still access the memory")
 
 // ReleaseFailed is called by a mapping's release function that could not cut the device off. Revoke then returns ErrStillMapped.
 func (r *Region) ReleaseFailed(cause error) {

@@ -47,7 +47,7 @@ type (
 )
 
 // ErrDuplicateID means that the sender already has a pending operation with that ID at the endpoint. Nothing was started.
-var ErrDuplicateID = errors.New("rma: operation ID is already in use")
+var ErrDuplicateID = errors.New("operation ID is already in use")
 
 // String omits the data, since dead letters are logged.
 func (m Put) String() string {

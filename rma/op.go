@@ -150,7 +150,7 @@ func (op *Op) Wait(ctx context.Context) error {
 		if op.Finished() {
 			return op.Err()
 		}
-		return fmt.Errorf("rma: stopped waiting, but the %s is still in flight (Cancel it to free its buffer): %w",
+		return fmt.Errorf("stopped waiting, but the %s is still in flight (Cancel it to free its buffer): %w",
 			op.Kind(), context.Cause(ctx))
 	}
 }
@@ -184,7 +184,7 @@ func (op *Op) cancel(ctx context.Context) error {
 	case <-op.Done():
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("rma: cancel of a %s timed out, and its buffer is still in use: %w",
+		return fmt.Errorf("cancel of a %s timed out, and its buffer is still in use: %w",
 			op.Kind(), context.Cause(ctx))
 	}
 }

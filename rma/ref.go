@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"log/slog"
 
+	"railyard/internal/cause"
 	"railyard/wire"
 )
 
@@ -72,9 +73,9 @@ func refSum(r []byte) uint32 {
 func (r Ref) Fields() (RefFields, error) {
 	switch {
 	case len(r) == 0:
-		return RefFields{}, fmt.Errorf("the Ref is empty: %w", ErrMalformed)
+		return RefFields{}, cause.Reword(ErrMalformed, "the Ref is empty")
 	case len(r) <= refAtNode || r[0] != refVersion || binary.BigEndian.Uint32(r[refAtSum:]) != refSum(r):
-		return RefFields{}, fmt.Errorf("these %d bytes are not a Ref: %w", len(r), ErrMalformed)
+		return RefFields{}, cause.Reword(ErrMalformed, "these %d bytes are not a Ref", len(r))
 	}
 	f := RefFields{
 		Node: string(r[refAtNode:]), Incarnation: wire.NodeID(r[refAtIncarnation:refAtKey]),
@@ -85,10 +86,10 @@ func (r Ref) Fields() (RefFields, error) {
 	}
 	f.Key.blocks = binary.BigEndian.Uint32(r) & refMaxBlocks
 	if f.Key.blocks > MaxPieces || f.Key.blocks > 0 && f.Key.length%uint64(f.Key.blocks) != 0 {
-		return RefFields{}, fmt.Errorf("the Ref's blocks do not add up to its region: %w", ErrMalformed)
+		return RefFields{}, cause.Reword(ErrMalformed, "the Ref's blocks do not add up to its region")
 	}
 	if f.Offset > f.Key.length || f.Len > f.Key.length-f.Offset {
-		return RefFields{}, fmt.Errorf("the Ref's range exceeds its region: %w", ErrMalformed)
+		return RefFields{}, cause.Reword(ErrMalformed, "the Ref's range exceeds its region")
 	}
 	return f, nil
 }
@@ -108,7 +109,7 @@ func (r Ref) Slice(offset, length int) (Ref, error) {
 		return nil, err
 	}
 	if offset < 0 || length < 0 || uint64(offset)+uint64(length) > f.Len {
-		return nil, fmt.Errorf("%d bytes at offset %d of a Ref to %d bytes: %w", length, offset, f.Len, ErrBounds)
+		return nil, cause.Reword(ErrBounds, "%d bytes at offset %d exceed the reference's %d", length, offset, f.Len)
 	}
 	f.Offset, f.Len = f.Offset+uint64(offset), uint64(length)
 	return f.Ref(), nil
@@ -154,7 +155,7 @@ func (k *Key) UnmarshalJSON(text []byte) error {
 	}
 	var b []byte
 	if json.Unmarshal(text, &b) != nil { // its error could quote the token
-		return fmt.Errorf("a key in JSON is a base64 string: %w", ErrMalformed)
+		return cause.Reword(ErrMalformed, "a key in JSON is a base64 string")
 	}
 	return k.UnmarshalBinary(b)
 }

@@ -343,14 +343,14 @@ func TestNoTwoErrorsShareAMessage(t *testing.T) {
 	for _, err := range all {
 		assert.False(t, seen[err.Error()], err)
 		seen[err.Error()] = true
-		assert.Contains(t, err.Error(), ":", "%q says what happened, but not what to do", err)
+		assert.NotContains(t, err.Error(), "rma:", "the text must read as a cause")
 	}
 }
 
 func TestErrorsWrap(t *testing.T) {
 	err := error(&OpError{Op: "put", ID: 12, Err: ErrRevoked})
 	require.ErrorIs(t, err, ErrRevoked)
-	assert.True(t, strings.HasPrefix(err.Error(), "put 12: "))
+	assert.True(t, strings.HasPrefix(err.Error(), "put: "))
 	assert.True(t, strings.HasPrefix((&OpError{Op: "get", Err: ErrBounds}).Error(), "get: "))
 
 	cut := Unknown(ErrEndpointDown)

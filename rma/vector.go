@@ -14,7 +14,7 @@ import (
 const MaxPieces = 1 << 16
 
 // ErrOverlap means that two pieces of a vectored operation share a byte of the region, or of a get's destination.
-var ErrOverlap = errors.New("rma: pieces overlap")
+var ErrOverlap = errors.New("pieces overlap")
 
 // Piece is one part of a vectored operation: local memory, and its offset in the peer's region.
 type Piece struct {
@@ -55,7 +55,7 @@ func SortPieces(kind OpKind, key Key, pieces []Piece) ([]Piece, error) {
 	order := make([]uint64, 0, len(pieces))
 	for i, p := range pieces {
 		if p.Offset > key.length || uint64(len(p.Data)) > key.length-p.Offset {
-			return nil, fmt.Errorf("piece %d (%v) of a region of %d bytes: %w", i, p, key.length, ErrBounds)
+			return nil, boundsError(pieces, i, key)
 		}
 		if len(p.Data) > 0 {
 			order = append(order, uint64(i))

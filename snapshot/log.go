@@ -26,6 +26,7 @@ type Event struct {
 	InFlight   uint64    `json:"in_flight_bytes,omitempty"`
 	Rerouted   uint64    `json:"rerouted_bytes,omitempty"`
 	Missed     uint64    `json:"missed,omitempty"`
+	StallMs    float64   `json:"stall_ms,omitempty"`
 }
 
 // Failover is one rail failure, from detection to recovery.
@@ -38,13 +39,15 @@ type Failover struct {
 	Generation uint64    `json:"generation"`
 	Cause      string    `json:"cause"`
 	InFlight   uint64    `json:"in_flight_bytes"`
-	// GapMs is how long the rail's traffic stalled, or nil until other rails take over. Rerouted counts the retransmitted bytes.
+	// GapMs is how long it took to retire the connection, or nil until then. Rerouted counts the retransmitted bytes.
 	GapMs    *float64 `json:"gap_ms"`
 	Rerouted uint64   `json:"rerouted_bytes"`
 	// OutageMs is how long the rail was down, or nil while it still is.
 	OutageMs *float64 `json:"outage_ms"`
 	// Ended reports that tracking stopped before the rail recovered, usually because the session ended.
 	Ended bool `json:"ended,omitempty"`
+	// StallMs is the part of GapMs for which traffic waited. It is nil while that is, and in the status of v0.8.0 or earlier.
+	StallMs *float64 `json:"stall_ms,omitempty"`
 }
 
 // over says that nothing more will come of it.
@@ -84,7 +87,7 @@ func (l *Log) Take(e rail.Event) {
 	entry := Event{
 		Sequence: l.sequence, At: e.At, Kind: e.Kind.String(), Peer: e.Peer, Rail: uint32(e.Rail), Local: e.Local, Remote: e.Remote,
 		Generation: uint64(e.Generation), GapMs: milliseconds(e.Gap), OutageMs: milliseconds(e.Outage),
-		InFlight: e.InFlight, Rerouted: e.Rerouted, Missed: e.Missed,
+		InFlight: e.InFlight, Rerouted: e.Rerouted, Missed: e.Missed, StallMs: milliseconds(e.Stall),
 	}
 	if e.Cause != nil {
 		entry.Cause = e.Cause.Error()
@@ -112,6 +115,7 @@ func (l *Log) follow(e rail.Event, entry Event) {
 	case rail.RailRetired:
 		if f != nil && f.Generation == entry.Generation {
 			f.GapMs, f.Rerouted = &entry.GapMs, entry.Rerouted
+			f.StallMs = &entry.StallMs
 			l.settle(name, f)
 		}
 	case rail.RailRejoined:
@@ -139,6 +143,7 @@ func (l *Log) begin(name railName, e Event) {
 	l.open[name] = f
 	if r := l.retired(e); r != nil {
 		f.GapMs, f.Rerouted = &r.GapMs, r.Rerouted
+		f.StallMs = &r.StallMs
 	}
 	if len(l.failovers) == keptFailovers {
 		for _, old := range l.failovers[:keptFailovers/4] { // one that began after its peer's EndpointDown is never closed

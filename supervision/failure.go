@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"railyard/internal/cause"
 )
 
 // Class is the category of a failure, which indicates whether a retry can help.
@@ -41,11 +43,11 @@ func (c Class) String() string {
 // Causes of a [Failure] of class [Peer].
 var (
 	// ErrGoodbye means that the peer closed the session.
-	ErrGoodbye = errors.New("supervision: peer closed the session")
+	ErrGoodbye = errors.New("peer closed the session")
 	// ErrNewIncarnation means that a new process has the peer's address.
-	ErrNewIncarnation = errors.New("supervision: peer restarted")
+	ErrNewIncarnation = errors.New("peer restarted")
 	// ErrRefused means that the peer refused the rail permanently. Compare the nodes' versions, secrets and limits.
-	ErrRefused = errors.New("supervision: peer refused the rail permanently")
+	ErrRefused = errors.New("peer refused the rail permanently")
 )
 
 // Failure describes a lost connection or a failed attempt to connect. A transport gives its supervisor a *Failure as the reason.
@@ -78,7 +80,7 @@ func (f Failure) Error() string {
 	}
 	fmt.Fprintf(&b, ", %s failure", f.Class)
 	if f.Err != nil {
-		b.WriteString(": " + f.Err.Error())
+		b.WriteString(": " + cause.Brief(f.Err).Error())
 	}
 	return b.String()
 }

@@ -7,6 +7,8 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+
+	"railyard/internal/cause"
 )
 
 // Version is the version of the protocol that this package speaks.
@@ -59,10 +61,13 @@ func AppendHandshake(b []byte, k Kind, m proto.Message) ([]byte, error) {
 func ReadHandshake(r io.Reader, want Kind, m proto.Message) error {
 	var head [HeaderSize]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
-		return fmt.Errorf("wire: waiting for the header of the %v: %w", want, err)
+		return cause.Mark(cause.Brief(err))
 	}
 	h, err := ParseHeader(head[:])
-	if err != nil {
+	switch {
+	case err != nil && !Kind(head[0]).Handshake():
+		return cause.Reword(err, "the other end does not speak Railyard (it sent %q)", string(head[:4]))
+	case err != nil:
 		return err
 	}
 	if h.Kind != want || !want.Handshake() {
@@ -73,7 +78,7 @@ func ReadHandshake(r io.Reader, want Kind, m proto.Message) error {
 	}
 	body := make([]byte, h.Body)
 	if _, err := io.ReadFull(r, body); err != nil {
-		return fmt.Errorf("wire: waiting for the %d bytes of a %v: %w", h.Body, want, noEOF(err))
+		return fmt.Errorf("the %v is incomplete: %w", want, cause.Brief(noEOF(err)))
 	}
 	return decodeHandshake(want, body, m)
 }

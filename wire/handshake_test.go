@@ -60,12 +60,12 @@ func TestHandshakeStreamErrors(t *testing.T) {
 		is   error
 		want string
 	}{
-		{"at once", strings.NewReader(""), io.EOF, "waiting for the header of the Hello"},
-		{"in the header", bytes.NewReader(b[:63]), io.ErrUnexpectedEOF, "waiting for the header of the Hello: unexpected EOF"},
-		{"after the header", bytes.NewReader(b[:64]), io.ErrUnexpectedEOF, "bytes of a Hello"},
-		{"in the body", bytes.NewReader(b[:len(b)-1]), io.ErrUnexpectedEOF, "bytes of a Hello"},
-		{"header broken", iotest.ErrReader(broken), broken, "header of the Hello: cable"},
-		{"body broken", io.MultiReader(bytes.NewReader(b[:70]), iotest.ErrReader(broken)), broken, "bytes of a Hello: cable"},
+		{"at once", strings.NewReader(""), io.EOF, "connection closed by peer"},
+		{"in the header", bytes.NewReader(b[:63]), io.ErrUnexpectedEOF, "connection closed by peer"},
+		{"after the header", bytes.NewReader(b[:64]), io.ErrUnexpectedEOF, "the Hello is incomplete"},
+		{"in the body", bytes.NewReader(b[:len(b)-1]), io.ErrUnexpectedEOF, "the Hello is incomplete"},
+		{"header broken", iotest.ErrReader(broken), broken, "cable"},
+		{"body broken", io.MultiReader(bytes.NewReader(b[:70]), iotest.ErrReader(broken)), broken, "the Hello is incomplete: cable"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -97,7 +97,7 @@ func TestHandshakeHeaderErrors(t *testing.T) {
 		{"enormous", sized(KindConfirm, 1<<32-1), "a body of 4294967295 bytes"},
 		{"another step", sized(KindHello, 10), "the handshake's next frame is a Hello"},
 		{"data", sized(KindChunk, 10), "the handshake's next frame is a Chunk"},
-		{"no frame", []byte("GET / HTTP/1.1\r\nHost: somewhere\r\nUser-Agent: a curious one\r\n\r\n...."), "unknown kind 71"},
+		{"no frame", []byte("GET / HTTP/1.1\r\nHost: somewhere\r\nUser-Agent: a curious one\r\n\r\n...."), `it sent "GET "`},
 		{"flags", with(confirm, 1, 1), "unknown flags"},
 		{"dirty header", with(confirm, 8, 1), "unused byte 8"},
 		{"dirty end of header", with(confirm, 63, 1), "unused byte 63"},

@@ -88,7 +88,7 @@ func locate(ctx context.Context, c *cluster.Cluster, identity, kind string) (*ac
 	select {
 	case pid := <-found:
 		if pid == nil {
-			return nil, fmt.Errorf("no member has activated it: %w", actor.ErrDeadLetter)
+			return nil, cause.Reword(actor.ErrDeadLetter, "no member has activated it")
 		}
 		c.PidCache.Set(identity, kind, pid)
 		return pid, nil

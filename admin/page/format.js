@@ -50,7 +50,7 @@ export const why = cause => cause.replace(/^rail \d+ \([^)]*\) (lost generation 
 export function whyDown(rail) {
   const text = why(rail.reason);
   if (!(rail.generation > 0 && text.startsWith('did not come up, '))) return text;
-  if (/deadline exceeded|i\/o timeout/.test(text)) return 'cannot reconnect yet: no answer';
+  if (/deadline exceeded|i\/o timeout|no response/.test(text)) return 'cannot reconnect yet: no answer';
   return text.replace(/^did not come up, .*: /, 'cannot reconnect yet: ');
 }
 

@@ -54,7 +54,7 @@ const tables = {
   ]),
   failovers: new Table($('failovers'), 'Rail failures, newest first', [
     {name: 'Time', cell: f => clock(f.at)}, {name: 'Rail', number: true, cell: f => String(f.rail)}, {name: 'Peer', cell: f => named(f.peer)},
-    {name: 'Stall', number: true, cell: f => f.gap_ms === null ? (f.ended ? '–' : 'ongoing') : millis(f.gap_ms)},
+    {name: 'Stall', number: true, cell: f => f.gap_ms === null ? (f.ended ? '–' : 'ongoing') : millis(f.stall_ms ?? f.gap_ms)},
     {name: 'Rerouted', number: true, cell: f => bytes(f.rerouted_bytes)},
     {name: 'Downtime', number: true, cell: f => f.outage_ms === null ? (f.ended ? 'ended' : 'ongoing') : millis(f.outage_ms)},
     {name: 'Local', cell: f => f.local}, {name: 'Remote', cell: f => f.remote}, {name: 'Cause', wide: true, cell: f => why(f.cause)},

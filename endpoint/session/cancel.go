@@ -1,12 +1,18 @@
 package session
 
 import (
-	"fmt"
+	"errors"
 	"slices"
 	"time"
 
+	"railyard/internal/cause"
 	"railyard/rma"
 	"railyard/wire"
+)
+
+var (
+	errCancelUnconfirmed = rma.Unknown(errors.New("the peer did not confirm the cancel in time"))
+	errCanceledEarly     = cause.New("canceled before its first byte", rma.ErrCanceled)
 )
 
 // This file is the initiator's side of cancellation (rule 14); tombstone.go is the target's. Once a frame of a put has been written, only
@@ -47,7 +53,7 @@ func (t *operations) cancel(o *Op) {
 	}
 	if o.Kind == Get || !o.begun && o.pins == 0 { // it cannot change the target's memory, so no answer is awaited
 		t.withdraw(o)
-		t.finishCanceled(o, fmt.Errorf("operation %d: %w", o.ID, rma.ErrCanceled))
+		t.finishCanceled(o, rma.ErrCanceled)
 		return
 	}
 	o.startCancel()
@@ -91,7 +97,7 @@ func (t *operations) abandon(o *Op) {
 		return
 	}
 	t.reopen(o)
-	t.finish(o, fmt.Errorf("operation %d: the peer did not confirm the cancel in time: %w", o.ID, rma.ErrOutcomeUnknown))
+	t.finish(o, errCancelUnconfirmed)
 	if o.done() {
 		return
 	}
@@ -135,7 +141,7 @@ func (q *cancelRequests) send(o *Op) {
 		return
 	}
 	if !o.begun { // it was planned, but the kernel took none of it
-		s.ops.finishCanceled(o, fmt.Errorf("operation %d, before its first byte: %w", o.ID, rma.ErrCanceled))
+		s.ops.finishCanceled(o, errCanceledEarly)
 		return
 	}
 	s.ops.detach(o)
@@ -197,9 +203,9 @@ func (q *cancelRequests) handleVerdict(v wire.Verdict) {
 		ops.finish(o, nil)
 	case v.Code == wire.CodeCanceled:
 		o.cancel = cancelConfirmed
-		ops.finishCanceled(o, fmt.Errorf("operation %d: %w", v.Op, rma.ErrCanceled))
+		ops.finishCanceled(o, rma.ErrCanceled)
 	default: // no release sends another code, so it promises nothing
-		ops.finish(o, rma.Unknown(fmt.Errorf("operation %d: %w", v.Op, rma.CodeError(v.Code))))
+		ops.finish(o, rma.Unknown(rma.CodeError(v.Code)))
 	}
 }
 

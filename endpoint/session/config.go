@@ -2,9 +2,9 @@ package session
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
+	"railyard/internal/cause"
 	"railyard/wire"
 )
 
@@ -115,14 +115,14 @@ func (c Config) WithDefaults() (Config, error) {
 	}
 	switch {
 	case c.MaxOpen < 0 || c.MaxOpen > MaxOpenLimit:
-		return c, fmt.Errorf("%w: MaxOpen is %d: must be 1 to %d", ErrConfig, c.MaxOpen, MaxOpenLimit)
+		return c, cause.Reword(ErrConfig, "MaxOpen is %d: must be 1 to %d", c.MaxOpen, MaxOpenLimit)
 	case c.MinChunk < smallOp || c.MaxChunk < c.MinChunk:
-		return c, fmt.Errorf("%w: chunks of %d to %d bytes; MinChunk must be at least %d and at most MaxChunk",
-			ErrConfig, c.MinChunk, c.MaxChunk, smallOp)
+		return c, cause.Reword(ErrConfig, "chunks of %d to %d bytes; MinChunk must be at least %d and at most MaxChunk",
+			c.MinChunk, c.MaxChunk, smallOp)
 	case c.MaxChunk > wire.MaxChunk:
-		return c, fmt.Errorf("%w: MaxChunk is %d; at most %d", ErrConfig, c.MaxChunk, wire.MaxChunk)
+		return c, cause.Reword(ErrConfig, "MaxChunk is %d; at most %d", c.MaxChunk, wire.MaxChunk)
 	case c.LaneBulk < c.MinChunk:
-		return c, fmt.Errorf("%w: LaneBulk is %d; it must hold at least one chunk of %d", ErrConfig, c.LaneBulk, c.MinChunk)
+		return c, cause.Reword(ErrConfig, "LaneBulk is %d; it must hold at least one chunk of %d", c.LaneBulk, c.MinChunk)
 	}
 	return c, nil
 }

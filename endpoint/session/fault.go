@@ -1,8 +1,7 @@
 package session
 
 import (
-	"fmt"
-
+	"railyard/internal/cause"
 	"railyard/internal/feature"
 	"railyard/rma"
 	"railyard/wire"
@@ -14,8 +13,8 @@ import (
 // fails in the middle of a frame, the connection is replaced.
 
 var (
-	errLocalFault = fmt.Errorf("local buffer: %w", rma.ErrFault)
-	errTornFrame  = fmt.Errorf("session: the source of a put failed in the middle of a frame: %w", rma.ErrFault)
+	errLocalFault = cause.New("the local buffer is not accessible (is a mapped file truncated or read-only?)", rma.ErrFault)
+	errTornFrame  = cause.Reword(rma.ErrFault, "the source of a put failed in the middle of a frame")
 )
 
 // faultCode returns the code that tells the peer of a fault in one of our regions. Older peers know only the generic one.
@@ -44,7 +43,7 @@ func (t *operations) fault(o *Op) {
 func (g *Generation) failIfTorn() {
 	switch s := g.s; {
 	case s.large.unreadable:
-		s.Close(s.now, fmt.Errorf("%w: the payload of a message is unreadable: %w", rma.ErrEndpointDown, rma.ErrFault))
+		s.Close(s.now, cause.New("the payload of a message is unreadable", rma.ErrEndpointDown, rma.ErrFault))
 	case g.tx.torn:
 		g.fence(errTornFrame)
 	}

@@ -1,8 +1,7 @@
 package session
 
 import (
-	"fmt"
-
+	"railyard/internal/cause"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -14,7 +13,7 @@ import (
 const codeShuttingDown = wire.CodeCanceled
 
 // errPeerShuttingDown also matches rma.ErrCanceled, since rma.ErrEndpointDown alone says that nothing was written.
-var errPeerShuttingDown = fmt.Errorf("the peer is shutting down: %w; %w", rma.ErrEndpointDown, rma.ErrCanceled)
+var errPeerShuttingDown = cause.New("the peer is shutting down", rma.ErrEndpointDown, rma.ErrCanceled)
 
 // intake says which of the peer's puts are still confirmed. The zero value admits all, and it never reopens.
 type intake struct {

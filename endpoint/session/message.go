@@ -1,9 +1,9 @@
 package session
 
 import (
-	"fmt"
 	"time"
 
+	"railyard/internal/cause"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -47,20 +47,19 @@ func (s *Session) Check(m *Message) error {
 		return s.closed
 	}
 	if s.shutdown.leaving {
-		return fmt.Errorf("message to %s: %w", m.Target, rma.ErrShutdown)
+		return rma.ErrShutdown
 	}
 	size := uint64(len(m.Payload))
 	// A small MaxMessage must not keep out streams, watches and flow control itself. No release checks the size of an inline message.
 	if size > s.cfg.PeerMaxMessage && (!m.System || size > wire.MaxInline) {
-		return fmt.Errorf("message of %d bytes to %s is over the peer's limit of %d (Config.MaxMessage): %w",
-			size, m.Target, s.cfg.PeerMaxMessage, rma.ErrTooLarge)
+		return cause.Reword(rma.ErrTooLarge, "message of %d bytes is over the peer's limit of %d (Config.MaxMessage)",
+			size, s.cfg.PeerMaxMessage)
 	}
 	if n := max(len(m.Target.String()), len(m.Sender.String()), len(m.Type.String())); n > wire.MaxName {
-		return fmt.Errorf("a name of %d bytes in a message; the limit is %d: %w", n, wire.MaxName, rma.ErrTooLarge)
+		return cause.Reword(rma.ErrTooLarge, "a name of %d bytes in a message; the limit is %d", n, wire.MaxName)
 	}
 	if len(m.Headers) > maxHeaders {
-		return fmt.Errorf("headers of %d bytes in a message to %s; the limit is %d: %w",
-			len(m.Headers), m.Target, maxHeaders, rma.ErrTooLarge)
+		return cause.Reword(rma.ErrTooLarge, "headers of %d bytes exceed the limit of %d", len(m.Headers), maxHeaders)
 	}
 	return nil
 }
@@ -74,8 +73,7 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 		return err
 	}
 	if !m.System && !s.credit.reserve(cost(len(m.Payload), len(m.Headers))) {
-		return fmt.Errorf("message of %d bytes to %s, with %d bytes in flight to its node: %w",
-			len(m.Payload), m.Target, s.credit.inFlight(s.cfg.PeerWindow), rma.ErrWindowFull)
+		return cause.Reword(rma.ErrWindowFull, "no credit: %d bytes are in flight to the peer", s.credit.inFlight(s.cfg.PeerWindow))
 	}
 	switch {
 	case len(m.Payload) <= inlineOp && (!m.System || m.Stream):

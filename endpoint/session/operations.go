@@ -1,10 +1,10 @@
 package session
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
+	"railyard/internal/cause"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -72,13 +72,14 @@ func (t *operations) checkLimits(o *Op, ordered bool) error {
 	case s.closed != nil:
 		return s.closed
 	case s.shutdown.leaving:
-		return fmt.Errorf("operation %d: %w", o.ID, rma.ErrShutdown)
+		return rma.ErrShutdown
 	case t.load() >= s.cfg.MaxOpen:
-		return fmt.Errorf("%d operations in flight and %d awaiting release by the peer reach the limit of %d (Config.MaxOpen): %w",
-			t.open.len(), t.load()-t.open.len(), s.cfg.MaxOpen, rma.ErrWindowFull)
+		return cause.Reword(rma.ErrWindowFull,
+			"%d operations in flight and %d awaiting release by the peer reach the limit of %d (Config.MaxOpen)",
+			t.open.len(), t.load()-t.open.len(), s.cfg.MaxOpen)
 	case ordered && s.waves.len() > s.cfg.MaxOpen:
-		return fmt.Errorf("%d pending flushes and fences exceed the limit of %d (Config.MaxOpen): %w",
-			s.waves.len(), s.cfg.MaxOpen, rma.ErrWindowFull)
+		return cause.Reword(rma.ErrWindowFull, "%d pending flushes and fences exceed the limit of %d (Config.MaxOpen)",
+			s.waves.len(), s.cfg.MaxOpen)
 	}
 	return nil
 }

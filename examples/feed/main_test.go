@@ -216,7 +216,7 @@ func TestRestartsHarmNoHealthyClient(t *testing.T) {
 			restarts, len(p.printed("quote")), len(p.printed("latest")), len(failed))
 		assert.NotContains(t, strings.Join(failed, "\n"), rma.ErrOutcomeUnknown.Error())
 		for _, failure := range failed {
-			assert.Contains(t, failure, "dead letter", "only a call that crosses the announcement of a shutdown fails")
+			assert.Contains(t, failure, "the peer is shutting down; the request has not run", "only a call that crosses the announcement of a shutdown fails")
 		}
 		assert.LessOrEqual(t, len(failed), 10*restarts, "a few rejections may overtake the announcement on the other rail")
 		for line := range strings.Lines(p.read(p.log)) {

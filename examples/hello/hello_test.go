@@ -132,7 +132,7 @@ func TestNobodyThere(t *testing.T) {
 	o := call(t, "greet", s.address)
 	assert.Equal(t, 1, o.code)
 	assert.Empty(t, o.out)
-	assert.Contains(t, o.err, "hello: no greeting: connection refused at "+s.address)
+	assert.Contains(t, o.err, "hello: no greeting: connect to "+s.address+": connection refused")
 }
 
 func TestWrongUsage(t *testing.T) {

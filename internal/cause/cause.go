@@ -1,5 +1,5 @@
-// Package cause makes errors state their true cause. Above all, it keeps the library's own contexts and sockets out of those that
-// callers see.
+// Package cause makes errors state their true cause, in one shape (shape.go). It also keeps the library's own contexts and sockets out
+// of those that callers see.
 //
 // The library uses contexts for its own time limits and cancellations, such as that of a dial. A caller would take their errors for the
 // end of its own context, and a retry loop would stop. Likewise, it would take the io.EOF of a rail's socket for the end of its stream.
@@ -8,7 +8,6 @@ package cause
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"os"
@@ -21,8 +20,11 @@ func Of(err, cause error) error {
 	if err == nil {
 		return nil
 	}
+	if o, ok := err.(*operation); ok { //nolint:errorlint // see Bare
+		return During(o.name, Of(o.err, cause))
+	}
 	if cause != nil && !errors.Is(err, cause) {
-		err = fmt.Errorf("%w; %w", err, cause)
+		err = Ended(cause, err)
 	}
 	if !isAmbiguous(err) {
 		return err
@@ -55,16 +57,3 @@ func (c corrected) Is(target error) bool {
 
 // As serves errors.As.
 func (c corrected) As(target any) bool { return errors.As(c.err, target) }
-
-// Reword returns an error that has another text, and matches all that err does.
-func Reword(err error, format string, args ...any) error {
-	return &reworded{err, fmt.Sprintf(format, args...)}
-}
-
-type reworded struct {
-	err  error
-	text string
-}
-
-func (r *reworded) Error() string { return r.text }
-func (r *reworded) Unwrap() error { return r.err }

@@ -7,6 +7,7 @@ import (
 	"railyard/internal/outbound"
 	"railyard/internal/peerclock"
 	"railyard/internal/presence"
+	"railyard/internal/sessionapi"
 	"railyard/wire"
 )
 
@@ -22,6 +23,13 @@ type Endpoint interface {
 	Connections() int
 	// Silent reports whether no rail hears the peer.
 	Silent() bool
+	// Explain returns the error of a wait for the peer whose context has ended with end. At a deadline, its text names the outage if there
+	// is one, and else has that of otherwise.
+	Explain(end, otherwise error) error
+	// Locate returns how far a call has come; see sessionapi.Session.
+	Locate(target, sender, id string) sessionapi.Stage
+	// Leaving reports whether the peer has said that it is shutting down.
+	Leaving() bool
 	// CheckAvailable returns an error if ctx is from FailFast, and the peer cannot meet the need. It may wait briefly.
 	CheckAvailable(ctx context.Context, need Need) error
 	// AnnounceLeaving asks the peer to send no more requests, and reports whether it may still wait for a reply. It may be repeated.

@@ -1,17 +1,19 @@
-// Package incidents counts a node's lost messages and restarted actors, and logs the losses.
+// Package incidents counts a node's lost messages and restarted actors, and logs losses and panics.
 //
-// Owner: a node owns one Log. It has no goroutine or timer, and its tables have a fixed size.
+// Owner: a node owns one Log. Its tables have a fixed size, and its timer runs only for a minute after an incident.
 package incidents
 
 import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"sync"
 	"time"
 
 	"go.uber.org/zap"
 
+	"railyard/internal/cause"
 	"railyard/rma"
 	"railyard/snapshot"
 )
@@ -38,7 +40,7 @@ func CauseOf(err error) snapshot.LossCause {
 		return snapshot.LostSessionEnded
 	case is(rma.ErrWindowFull) && !is(rma.ErrNoRoute):
 		return snapshot.LostNoCredit
-	case is(rma.ErrNoRoute), is(rma.ErrLimit):
+	case is(rma.ErrNoRoute), is(rma.ErrLimit), is(cause.ErrUnreached):
 		return snapshot.LostUnreachable
 	case is(rma.ErrEndpointDown), is(rma.ErrPeerRestarted), is(rma.ErrShutdown):
 		return snapshot.LostSessionEnded
@@ -57,6 +59,8 @@ type Loss struct {
 type Log struct {
 	log *zap.Logger
 
+	summarizing sync.Mutex // held while a summary is written, so that none follows Close
+
 	mu sync.Mutex
 	// Owner of the rest: mu.
 	lost      map[snapshot.LossCause]uint64
@@ -64,57 +68,81 @@ type Log struct {
 	losses    tally[Loss]
 	restarted uint64
 	restarts  tally[string]
+	panicked  uint64
+	panics    tally[panicKind]
+	summary   summary
 }
 
 // New returns an empty log.
 func New(log *zap.Logger) *Log {
 	l := &Log{log: log, lost: make(map[snapshot.LossCause]uint64), losses: make(tally[Loss]), restarts: make(tally[string])}
+	l.panics = make(tally[panicKind])
 	for cause := range warnings { // an alert cannot see the first value of a series
 		l.lost[cause] = 0
 	}
 	return l
 }
 
-// Lost counts a message. The first of its kind is logged at once, and while more follow, their count once a minute. err may be nil.
+// Lost counts a message. The first of its kind is logged at once, and the others in the next summary. err may be nil.
 func (l *Log) Lost(loss Loss, err error) {
 	l.mu.Lock()
 	l.lost[loss.Cause]++
 	l.lostTotal++
-	e, due := l.losses.add(loss, l.lostTotal, time.Now())
-	count := e.count
+	e := l.losses.add(loss, l.lostTotal, time.Now())
+	first := e.count == 1
+	refresh := first || e.count == e.logged+1
+	l.summary.noteLoss(e)
+	l.scheduleSummary()
 	l.mu.Unlock()
-	if !due {
+	if !refresh {
 		return
 	}
+	text := ""
+	if err != nil {
+		text = describe(err)
+		l.setText(e, text)
+	}
+	if first {
+		l.logLoss(loss, 1, text)
+	}
+}
+
+func (l *Log) logLoss(loss Loss, count uint64, text string) {
 	peer := "to"
 	if loss.Inbound {
 		peer = "from"
 	}
-	if err != nil {
-		l.describe(e, err)
+	fields := []zap.Field{
+		zap.String("actor", loss.Actor), zap.String(peer, loss.Peer), zap.String("cause", string(loss.Cause)), zap.Uint64("count", count),
 	}
-	l.log.Warn(warnings[loss.Cause], zap.String("actor", loss.Actor), zap.String(peer, loss.Peer), zap.String("cause", string(loss.Cause)),
-		zap.Uint64("count", count), zap.Error(err))
+	if text != "" {
+		fields = append(fields, zap.String("error", text))
+	}
+	l.log.Warn(warnings[loss.Cause], fields...)
 }
 
-// Restarted counts the restart of an actor. Protoactor has logged the panic.
+// Restarted counts the restart of an actor.
 func (l *Log) Restarted(actor string, reason any) {
+	text := describe(reason)
 	l.mu.Lock()
+	defer l.mu.Unlock()
 	l.restarted++
-	e, _ := l.restarts.add(actor, l.restarted, time.Now())
-	l.mu.Unlock()
-	l.describe(e, reason)
+	l.restarts.add(actor, l.restarted, time.Now()).text = text
 }
 
-// describe sets an entry's text. Formatting may run the application's code, so it happens without the lock.
-func (l *Log) describe(e *entry, value any) {
-	var text string
+// describe returns the text of an error or a panic. It may run the application's code, so it is called without the lock.
+func describe(value any) string {
 	switch value.(type) {
 	case error, string, fmt.Stringer:
-		text = fmt.Sprintf("%.512s", value)
-	default: // its fields may be in use, or private
-		text = fmt.Sprintf("a value of type %T", value)
+		return fmt.Sprintf("%.512s", value)
 	}
+	if v := reflect.ValueOf(value); v.CanInt() || v.CanUint() || v.CanFloat() || v.Kind() == reflect.String {
+		return fmt.Sprintf("%.512s", fmt.Sprint(value))
+	}
+	return fmt.Sprintf("a value of type %T", value) // its fields may be in use, or private
+}
+
+func (l *Log) setText(e *entry, text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e.text = text

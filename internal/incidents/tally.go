@@ -18,8 +18,10 @@ const (
 // entry counts the events of one kind.
 type entry struct {
 	count, serial uint64
-	last, logged  time.Time
+	logged        uint64 // the count in its latest line
+	last          time.Time
 	text          string
+	traced        bool // a stack has been logged
 }
 
 // compare orders the entries that matter most first: ongoing ones, then by count, and then the newest.
@@ -31,20 +33,35 @@ func (e *entry) compare(o *entry, now time.Time) int {
 // tally counts events by kind. A new kind replaces the least important of a full tally, so many rare ones do not hide a frequent one.
 type tally[K comparable] map[K]*entry
 
-// add counts an event, and reports whether it is time to log its kind. Each event has a higher serial than the one before.
-func (t tally[K]) add(key K, serial uint64, now time.Time) (e *entry, due bool) {
+// add counts an event. The caller logs the first of its kind. Each event has a higher serial than the one before.
+func (t tally[K]) add(key K, serial uint64, now time.Time) (e *entry) {
 	if e = t[key]; e == nil || now.Sub(e.last) >= kept {
 		if e == nil && len(t) >= maxEntries {
 			t.evict(now)
 		}
-		e = &entry{serial: serial}
+		e = &entry{serial: serial, logged: 1}
 		t[key] = e
 	}
 	e.count, e.last = e.count+1, now
-	if due = e.count == 1 || now.Sub(e.logged) >= ongoing; due {
-		e.logged = now
+	return e
+}
+
+// row is a copy of an entry.
+type row[K comparable] struct {
+	key K
+	entry
+}
+
+// takeUnlogged returns the entries that have grown since their latest line, the most important first.
+func (t tally[K]) takeUnlogged(now time.Time) (rows []row[K]) {
+	for key, e := range t {
+		if e.count > e.logged {
+			e.logged = e.count
+			rows = append(rows, row[K]{key, *e})
+		}
 	}
-	return e, due
+	slices.SortFunc(rows, func(a, b row[K]) int { return a.compare(&b.entry, now) })
+	return rows
 }
 
 func (t tally[K]) evict(now time.Time) {

@@ -28,6 +28,7 @@ type Life struct {
 	unhooked bool // see unhooked.go
 	outbox   Outbox
 	pill     delayedPill
+	panics   panics
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
@@ -166,6 +167,7 @@ func (l *Life) EscalateFailure(reason, message any) {
 		return
 	}
 	l.turns.paused = true
+	l.reportPanic(reason)
 	if request := l.running; request != nil {
 		l.running = nil
 		request.Panicked()

@@ -2,12 +2,12 @@ package local
 
 import (
 	"context"
-	"fmt"
 	"runtime"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/internal/cause"
 	"railyard/internal/protoactor"
 	"railyard/rma"
 )
@@ -31,12 +31,14 @@ func Send(ctx context.Context, wait bool, system *actor.ActorSystem, to *actor.P
 // SendTo is Send for a PID that has been resolved.
 func SendTo(ctx context.Context, wait bool, system *actor.ActorSystem, to *actor.PID, process actor.Process, message any) error {
 	root := system.Root
-	return PostWithin(ctx, wait, to.Id, process, func() { deliver(root, protoactor.RootMiddleware(root), to, process, message) })
+	return PostWithin(ctx, wait, process, func() { deliver(root, protoactor.RootMiddleware(root), to, process, message) })
 }
+
+var errFull = cause.New("the actor's mailbox is full", rma.ErrWindowFull)
 
 // PostWithin calls post once the process has been spawned, and its mailbox has space. If ctx ends first, or it would have to wait and wait
 // is not set, it returns an error that wraps rma.ErrWindowFull.
-func PostWithin(ctx context.Context, wait bool, id string, process actor.Process, post func()) error {
+func PostWithin(ctx context.Context, wait bool, process actor.Process, post func()) error {
 	box := protoactor.MailboxOf(process)
 	if (box.Capacity() == 0 || box.Dropping) && !box.Spawning() {
 		post()
@@ -45,7 +47,7 @@ func PostWithin(ctx context.Context, wait bool, id string, process actor.Process
 	for times := 0; !tryPost(process, box, post); times++ {
 		if !wait {
 			if box.Full() {
-				return fmt.Errorf("the mailbox of %s is full: %w", id, rma.ErrWindowFull)
+				return errFull
 			}
 			runtime.Gosched() // another sender is in the middle of posting
 			continue
@@ -53,7 +55,7 @@ func PostWithin(ctx context.Context, wait bool, id string, process actor.Process
 		select {
 		case <-time.After(min(pause(times), callerPause)):
 		case <-ctx.Done():
-			return fmt.Errorf("the mailbox of %s is full: %w: %w", id, rma.ErrWindowFull, ctx.Err())
+			return cause.Ended(ctx.Err(), errFull)
 		}
 	}
 	return nil

@@ -116,7 +116,7 @@ func route(c actor.SenderContext, to *actor.PID, message *actor.MessageEnvelope)
 	next := protoactor.Resolve(c.ActorSystem(), to)
 	if ctx, wait := request.Caller(); ctx == nil {
 		deliver(c, nil, to, next, message)
-	} else if err := PostWithin(ctx, wait, to.Id, next, func() { deliver(c, nil, to, next, message) }); err != nil {
+	} else if err := PostWithin(ctx, wait, next, func() { deliver(c, nil, to, next, message) }); err != nil {
 		request.Drop(err)
 	}
 }

@@ -2,18 +2,36 @@ package outbound
 
 import (
 	"errors"
+	"fmt"
 	"time"
+
+	"railyard/rma"
 )
 
 // Reasons why a message has to wait.
 var (
-	errQueued  = errors.New("earlier messages wait for credit")
+	errQueued  = errors.New("earlier messages are still waiting")
 	errShare   = errors.New("the actor has its share of the window in flight")
 	errWindow  = errors.New("the peer's actors have not processed earlier messages")
 	errMemory  = errors.New("the peer has not set enough of its Config.MaxMemory aside for this node")
 	errPaused  = errors.New("the actor holds its share of the peer's Config.MaxMemory")
 	errUnacked = errors.New("messages that the peer has not acknowledged hold their share of this node's Config.MaxMemory")
 )
+
+// creditError is the error of a message that has to wait. Most are sent later, so the text is made only on demand.
+type creditError struct {
+	why      error
+	inFlight uint64 // to its target
+}
+
+func (e *creditError) Error() string {
+	if e.inFlight >= 1<<20 && (errors.Is(e.why, errShare) || errors.Is(e.why, errQueued)) {
+		return fmt.Sprintf("no credit: the actor has yet to process %d MiB from this node", e.inFlight>>20)
+	}
+	return "no credit: " + e.why.Error()
+}
+
+func (e *creditError) Unwrap() []error { return []error{e.why, rma.ErrWindowFull} }
 
 // priority protects a large message from starvation by smaller ones, which would take each bit of credit as it returns.
 //

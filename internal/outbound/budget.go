@@ -2,16 +2,16 @@ package outbound
 
 import (
 	"bytes"
-	"fmt"
 	"hash/crc32"
 	"sync"
 	"sync/atomic"
 
+	"railyard/internal/cause"
 	"railyard/rma"
 )
 
 // ErrOverflow means that a message found neither credit nor space in the overflow budget.
-var ErrOverflow = fmt.Errorf("the node's overflow budget is used up (Config.MaxOverflow): %w", rma.ErrWindowFull)
+var ErrOverflow = cause.Reword(rma.ErrWindowFull, "the node's overflow budget is used up (Config.MaxOverflow)")
 
 // entryOverhead approximates the memory of a queued message beyond its cost in the window.
 const entryOverhead = 256
@@ -94,7 +94,7 @@ func (b *Budget) overflow(m *Message, address string) (*Accepted, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.Used()+size > b.overflowed.limit {
-		return nil, fmt.Errorf("message of %d bytes to %s/%s: %w", len(m.Payload), address, m.Target.S, ErrOverflow)
+		return nil, cause.Reword(ErrOverflow, "no credit, and %v", ErrOverflow)
 	}
 	b.overflowed.used.Add(size)
 	a := m.accept(address, m.keepPayload())

@@ -1,9 +1,9 @@
 package outbound
 
 import (
-	"fmt"
 	"time"
 
+	"railyard/internal/cause"
 	"railyard/internal/feature"
 	"railyard/internal/presence"
 	"railyard/rma"
@@ -23,7 +23,7 @@ const (
 
 // ErrPeerLeaving is the error of a message that was not sent, because its peer has announced the end of the session. The lobby holds such a
 // message for the peer's next process, unless it is a request whose sender is Blocking, and so can wait for that itself.
-var ErrPeerLeaving = fmt.Errorf("the peer is leaving: %w", rma.ErrEndpointDown)
+var ErrPeerLeaving = cause.New("the peer is shutting down", rma.ErrEndpointDown)
 
 // leaving is the state of this node's announcement. No flag is ever cleared. What the peer has announced is in Outbox.peer.
 type leaving struct {

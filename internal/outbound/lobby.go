@@ -2,12 +2,12 @@ package outbound
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"railyard/internal/cause"
 	"railyard/internal/presence"
 	"railyard/rma"
 	"railyard/wire"
@@ -133,7 +133,7 @@ func (r *Route) startResolver(now time.Duration) *Route {
 }
 
 // ErrConnecting asks a sender that can wait to try again at [Lobby.PacingEnds], even if nothing has Changed.
-var ErrConnecting = fmt.Errorf("the connection is about to come up: %w", rma.ErrWindowFull)
+var ErrConnecting = cause.Reword(rma.ErrWindowFull, "the connection is about to come up")
 
 // aheadDivisor sets how far such a sender may run ahead of a connection attempt that looks promising: by 1/64 of the window. Without a
 // bound, a short job would finish before it could learn that its target is backlogged.
@@ -162,9 +162,9 @@ func (l *Lobby) paces(now time.Duration, r *Route, m *Message) bool {
 func (l *Lobby) accept(now time.Duration, r *Route, m *Message) (*Accepted, error) {
 	switch waiting, name := r.backlog.bytes, max(len(m.Target.S), len(m.Sender.S), len(m.Type.S)); {
 	case name > wire.MaxName: // the session would refuse it, but only once there is one
-		return nil, fmt.Errorf("a name of %d bytes in a message; the limit is %d: %w", name, wire.MaxName, rma.ErrTooLarge)
+		return nil, cause.Reword(rma.ErrTooLarge, "a name of %d bytes in a message; the limit is %d", name, wire.MaxName)
 	case l.closed:
-		return nil, fmt.Errorf("message to %s: %w", r.address, rma.ErrShutdown)
+		return nil, rma.ErrShutdown
 	case waiting > 0 && waiting+m.Cost() > l.cfg.Window/aheadDivisor && l.paces(now, r, m):
 		return nil, ErrConnecting
 	case waiting == 0 || waiting+m.Cost() <= l.cfg.Window/2:
@@ -177,8 +177,7 @@ func (l *Lobby) accept(now time.Duration, r *Route, m *Message) (*Accepted, erro
 	}
 	l.noteFull(now, r, m)
 	r.backlog.hasReply = r.backlog.hasReply || m.IsReply()
-	return nil, fmt.Errorf("%d bytes of messages are already waiting for a connection to %s: %w",
-		r.backlog.bytes, r.address, rma.ErrWindowFull)
+	return nil, cause.Reword(rma.ErrWindowFull, "%d bytes of messages are already waiting for a connection", r.backlog.bytes)
 }
 
 // take removes the matching messages from a route's backlog and returns them.

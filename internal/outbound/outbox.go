@@ -3,7 +3,6 @@ package outbound
 import (
 	"container/list"
 	"errors"
-	"fmt"
 	"iter"
 	"sync/atomic"
 	"time"
@@ -14,7 +13,7 @@ import (
 )
 
 // ErrStopped means that the outbox's session is ending. The message was not sent, and may be tried in the next session.
-var ErrStopped = errors.New("endpoint: closed")
+var ErrStopped = errors.New("the session has ended")
 
 // Owner is the caller's object behind an Outbox or a Route.
 type Owner interface {
@@ -135,7 +134,7 @@ func (o *Outbox) admit(now time.Duration, m *Message, ticket session.Ticket) err
 func (o *Outbox) admitHere(now time.Duration, m *Message, ticket session.Ticket) error {
 	if !m.System {
 		if o.closed && m.Wait != Overflow {
-			return fmt.Errorf("message to %s: %w", m.Target.S, rma.ErrShutdown)
+			return rma.ErrShutdown
 		}
 		m.Target.Cache.bind(o.s)
 		if why := o.obstacle(&m.Target, m.Cost()); why != nil {
@@ -153,12 +152,12 @@ func (o *Outbox) refusal(now time.Duration, m *Message, why error) error {
 		return err
 	}
 	if o.draining {
-		return fmt.Errorf("message to %s: %w", m.Target.S, rma.ErrShutdown)
+		return rma.ErrShutdown
 	}
 	o.full++
 	o.noteBlocked(now, &m.Target, m.Cost(), why)
 	o.tellDemand(now)
-	return fmt.Errorf("message of %d bytes to %s: %w: %w", len(m.Payload), m.Target.S, why, rma.ErrWindowFull)
+	return &creditError{why, o.credit.inFlight(o.s, &m.Target)}
 }
 
 // transmit passes a message to the session and charges its target.
@@ -402,7 +401,7 @@ func (o *Outbox) Drain(now time.Duration) {
 	o.draining, o.drainAt = true, now
 	for _, e := range o.queues.entries() {
 		if e.waiter != nil {
-			o.finish(e.waiter, fmt.Errorf("message to %s/%s: %w", o.address, e.target.S, rma.ErrShutdown))
+			o.finish(e.waiter, rma.ErrShutdown)
 		}
 	}
 	o.Serve(now)

@@ -3,10 +3,10 @@ package outbound
 import (
 	"container/list"
 	"errors"
-	"fmt"
 	"time"
 
 	"railyard/endpoint/session"
+	"railyard/internal/cause"
 	"railyard/rma"
 )
 
@@ -82,7 +82,7 @@ func (o *Outbox) Release(now time.Duration, w *Waiter) {
 
 // Expire ends a wait whose time is up, unless it has ended. The message may be parked, or move to the overflow budget as with
 // Release. Otherwise the send fails with an error that wraps rma.ErrWindowFull and cause.
-func (o *Outbox) Expire(now time.Duration, w *Waiter, inCycle bool, cause error) {
+func (o *Outbox) Expire(now time.Duration, w *Waiter, inCycle bool, end error) {
 	if !w.waiting() {
 		return
 	}
@@ -97,7 +97,7 @@ func (o *Outbox) Expire(now time.Duration, w *Waiter, inCycle bool, cause error)
 		}
 		return
 	}
-	o.withdraw(now, w, fmt.Errorf("%w: %w", w.refusal, cause))
+	o.withdraw(now, w, cause.Ended(end, w.refusal))
 }
 
 // Recall ends a wait with ErrStopped, unless it has ended, because the sender's address may now lead to another peer.
@@ -186,7 +186,7 @@ func (o *Outbox) review(now time.Duration, w *Waiter) {
 		w.Stalled()
 	case hopeless && !q.overflowing:
 		o.noteStuck(now, w.entry.target.S)
-		o.withdraw(now, w, fmt.Errorf("%w: %w", w.refusal, errStuck))
+		o.withdraw(now, w, cause.Mark(errStuck, w.refusal))
 	case now-q.progressAt < stallAfter:
 	case q.overflowing:
 		o.Release(now, w)

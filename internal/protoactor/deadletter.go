@@ -2,8 +2,6 @@ package protoactor
 
 import (
 	"reflect"
-	"runtime"
-	"strings"
 	"unsafe"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -42,23 +40,4 @@ func FilterDeadLetterLog(system *actor.ActorSystem, filter func(*actor.DeadLette
 		}
 		logAndAnswer(event)
 	})
-}
-
-// Publisher is called by a subscriber of an event stream. It returns the name of the function whose call into protoactor has led to the
-// event, as in a stack trace, or "" if protoactor acted on its own.
-func Publisher() string {
-	module := strings.TrimSuffix(actorPackage, "actor")
-	stack := make([]uintptr, 32)
-	frames := runtime.CallersFrames(stack[:runtime.Callers(2, stack)])
-	entered := false
-	for more := true; more; {
-		var frame runtime.Frame
-		frame, more = frames.Next()
-		inProtoactor := strings.HasPrefix(frame.Function, module)
-		if entered && !inProtoactor {
-			return frame.Function
-		}
-		entered = entered || inProtoactor
-	}
-	return ""
 }

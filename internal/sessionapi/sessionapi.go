@@ -2,8 +2,10 @@
 // the compatibility promise of session.Session.
 package sessionapi
 
-// Session is what an orderly end needs of a *session.Session (docs/internals/protocol.md, rule 9). The session's owner calls
-// it under its lock.
+import "time"
+
+// Session is what an orderly end (docs/internals/protocol.md, rule 9) and the texts of errors need of a *session.Session. The session's
+// owner calls it under its lock.
 type Session interface {
 	// RefusePuts refuses every put of the peer that has not fully arrived.
 	RefusePuts()
@@ -21,7 +23,28 @@ type Session interface {
 	Serving() bool
 	// Progress returns a number that changes whenever counted frames or their payloads arrive, or are acknowledged.
 	Progress() uint64
+	// Locate returns how far a call has come whose request the session has taken. id is the target of its reply.
+	Locate(target, sender, id string) Stage
 }
+
+// Stage is how far a call has come.
+type Stage uint8
+
+// The stages.
+const (
+	Unconfirmed Stage = iota // the peer has not acknowledged the request
+	Crowded                  // too many messages are in flight to search them all
+	Held                     // it has arrived, but an earlier large message to its actor has not
+	Arrived                  // the peer's node has it
+	Replying                 // a part of the reply has arrived
+)
+
+// Generation is a *session.Generation.
+type Generation interface{ LostBytes() uint64 }
+
+// StallOf returns how long the traffic of a retired generation, which fell silent at since, waited for other rails. It reports false if
+// that took until the retirement. Package session sets it, as it does Of.
+var StallOf func(g Generation, since time.Duration) (waited time.Duration, ok bool)
 
 // Core is a *session.Session, which this package cannot import.
 type Core interface{ Closed() error }

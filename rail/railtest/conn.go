@@ -2,13 +2,13 @@ package railtest
 
 import (
 	"errors"
-	"fmt"
 	"net"
 	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"railyard/internal/cause"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -87,10 +87,10 @@ func (c *Conn) Read(p []byte) (int, error) {
 		}
 		n, err := c.in.take(p)
 		if n > 0 || err != nil || len(p) == 0 {
-			return n, c.dress("read", err)
+			return n, dress(err)
 		}
 		if err := c.await(c.in.readable); err != nil {
-			return 0, c.dress("read", err)
+			return 0, dress(err)
 		}
 	}
 }
@@ -108,7 +108,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 			err = c.await(c.out.writable)
 		}
 		if err != nil {
-			return done, c.dress("write", err)
+			return done, dress(err)
 		}
 	}
 	return done, nil
@@ -155,11 +155,11 @@ func (c *Conn) isRunning() bool {
 	return c.running
 }
 
-func (c *Conn) dress(call string, err error) error {
+func dress(err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("pipe: %s, %s to %s: %w", call, c.local, c.remote, err)
+	return cause.Mark(cause.Brief(err))
 }
 
 // Run starts the reader and the writer, or nothing if the connection has been killed.

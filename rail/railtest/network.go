@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"railyard/internal/cause"
 	"railyard/rail"
 )
 
@@ -102,13 +103,13 @@ func (k kind) Name() string { return KindPipe }
 func (k kind) Dial(ctx context.Context, local, remote string) (rail.Conn, error) {
 	c, flipped := k.n.cable(local, remote)
 	if err := c.passable(ctx); err != nil {
-		return nil, fmt.Errorf("pipe: cannot reach %s from %s: %w", remote, local, err)
+		return nil, cause.During("cannot reach "+remote, err)
 	}
 	k.n.mu.Lock()
 	l := k.n.listeners[remote]
 	k.n.mu.Unlock()
 	if l == nil {
-		return nil, fmt.Errorf("pipe: nobody listens at %s (dialed from %s): %w", remote, local, syscall.ECONNREFUSED)
+		return nil, cause.During("cannot reach "+remote, syscall.ECONNREFUSED)
 	}
 	near, far := newPair(c, k.n.buffer, flipped)
 	near.local, near.remote = local, remote
@@ -117,7 +118,7 @@ func (k kind) Dial(ctx context.Context, local, remote string) (rail.Conn, error)
 	if err := l.offer(accepted); err != nil {
 		near.Close()
 		far.Close()
-		return nil, fmt.Errorf("pipe: %s took no connection from %s: %w", remote, local, err)
+		return nil, cause.During("cannot reach "+remote, err)
 	}
 	return dialed, nil
 }

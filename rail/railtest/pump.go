@@ -82,7 +82,7 @@ func (c *Conn) readOnce() (state, error) {
 	case errors.Is(failed, syscall.EFAULT):
 		return more, nil
 	case failed != nil:
-		return ended, c.dress("stream", failed)
+		return ended, dress(failed)
 	case leased && n == 0:
 		return starved, nil
 	default:

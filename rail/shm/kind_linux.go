@@ -10,6 +10,7 @@ import (
 	"os"
 	"strings"
 
+	"railyard/internal/cause"
 	"railyard/rail"
 )
 
@@ -48,7 +49,7 @@ func (*Kind) Dial(ctx context.Context, _, remote string) (rail.Conn, error) {
 	dialer := net.Dialer{LocalAddr: socketOf(newAddress())}
 	socket, err := dialer.DialContext(ctx, "unix", socketOf(remote).Name)
 	if err != nil {
-		return nil, fmt.Errorf("shm: cannot reach %q: %w", remote, err)
+		return nil, cause.During("cannot reach "+remote, cause.Brief(err))
 	}
 	return newConn(socket.(*net.UnixConn))
 }

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"railyard/internal/cause"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -43,7 +44,7 @@ func (c *conn) readLoop() error {
 				return err
 			}
 		case closed != nil: // only now, because a goodbye may have been in the ring
-			return fmt.Errorf("shm: connection closed by %s: %w", c.RemoteAddr(), closed)
+			return cause.New("connection closed by peer", closed)
 		case c.in.run >= step: // in a bulk transfer more is on its way
 			c.in.run = 0
 			c.in.poll.await(func() bool { return peer.written.Load() != c.in.position })
@@ -85,7 +86,7 @@ func (c *conn) receiveRing() (*ring, error) {
 		err = io.EOF
 	}
 	if err != nil {
-		return nil, fmt.Errorf("shm: waiting for the ring of %s: %w", c.RemoteAddr(), err)
+		return nil, fmt.Errorf("waiting for the peer's ring: %w", cause.Brief(err))
 	}
 	var fds []int
 	messages, _ := unix.ParseSocketControlMessage(control[:controlSize])

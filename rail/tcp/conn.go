@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"railyard/internal/cause"
 	"railyard/rail"
 )
 
@@ -60,7 +61,7 @@ var _ rail.KeptAlive = (*Conn)(nil)
 func newConn(tc *net.TCPConn) (*Conn, error) {
 	raw, err := tc.SyscallConn()
 	if err != nil {
-		return nil, fmt.Errorf("tcp: the socket to %s closed before it was used: %w", tc.RemoteAddr(), err)
+		return nil, fmt.Errorf("the socket closed before it was used: %w", cause.Brief(err))
 	}
 	c := &Conn{tcp: tc, raw: raw, kick: make(chan struct{}, 1), stop: make(chan struct{})}
 	c.joined.Add(1)

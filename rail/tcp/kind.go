@@ -12,6 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"railyard/internal/cause"
 	"railyard/rail"
 )
 
@@ -113,9 +114,9 @@ func dialAddr(local string) (*net.TCPAddr, error) {
 func dialError(local, remote string, err error) error {
 	var sys *os.SyscallError
 	if errors.As(err, &sys) && sys.Syscall == "bind" {
-		return fmt.Errorf("tcp: cannot dial from %s (check that a local NIC still has this address): %w", local, err)
+		return fmt.Errorf("cannot dial from %s (check that a local NIC still has this address): %w", local, cause.Brief(err))
 	}
-	return fmt.Errorf("tcp: cannot reach %s from %q: %w", remote, local, err)
+	return cause.During("cannot reach "+remote, cause.Brief(err))
 }
 
 // Listen takes connections at b.Address ("ip:port"; port 0: the system chooses). The error names the address.
@@ -123,12 +124,11 @@ func (k *Kind) Listen(ctx context.Context, b rail.Binding) (rail.Listener, error
 	l, err := listen(ctx, b.Address, withPin(ctx, withClass(k.control, b.Fabric.Class())))
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return nil, fmt.Errorf("tcp: %s is in use by another listener; free it or choose another port: %w",
-			b.Address, err)
+		return nil, fmt.Errorf("%w (free the port, or choose another)", err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
-		return nil, fmt.Errorf("tcp: no local NIC has the address of %s: %w", b.Address, err)
+		return nil, fmt.Errorf("%w (no local NIC has that address)", err)
 	case err != nil:
-		return nil, fmt.Errorf("tcp: cannot listen at %s: %w", b.Address, err)
+		return nil, fmt.Errorf("cannot listen at %s: %w", b.Address, cause.Brief(err))
 	}
 	k.classes.set(l.Addr().String(), b.Fabric.Class())
 	return &listener{kind: k, l: l}, nil

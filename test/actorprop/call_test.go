@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/actors"
+	"railyard/internal/support/errtext"
 	"railyard/rma"
 )
 
@@ -156,6 +157,8 @@ func (l *ledger) returned(c *call, reply any, err error) {
 	switch c.results++; {
 	case c.results > 1:
 		l.fail("%v has a second result", c)
+	case errtext.Result(err) != nil:
+		l.fail("%v: %v", c, errtext.Result(err))
 	case time.Now().After(c.expires):
 		l.fail("%v returned after its context ended at %s", c, clock(c.expires))
 	case err == nil:

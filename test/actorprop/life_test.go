@@ -17,6 +17,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/errtext"
 	"railyard/internal/support/raced"
 )
 
@@ -83,6 +84,7 @@ func (s *callers) call(id string) *probe {
 			s.locked(func() {
 				p.ended, p.err = time.Now(), err
 				s.check(value == nil, "a call panics: %v", value)
+				s.check(errtext.Result(err) == nil, "%v", errtext.Result(err))
 			})
 		}()
 		_, err = from.Ask(ctx, s.cluster.Node(1).PID(id), request)

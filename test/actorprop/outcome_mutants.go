@@ -10,7 +10,7 @@ var outcomeMutants = []mutant{
 	{"orphan-canceled", "endpoint/internal/rmaport/request.go", "t.deliver(&req.from,",
 		"if !t.awaits(&req.from) {\nerr = rma.ErrCanceled\n}\nt.deliver(&req.from,"},
 	{"stale-done", "internal/local/life.go", "case !ok || !r.to.Ended():", "case !ok || r.replace != nil || !r.to.Ended():"},
-	{"no-done-after-end", "endpoint/internal/rmaport/port.go", "p.table.refuse(sender, id, c.Kind, cause)", "_ = cause"},
+	{"no-done-after-end", "endpoint/internal/rmaport/port.go", "p.table.refuse(sender, id, failure(c.Kind, p.peer, cause))", "_ = cause"},
 	{"queue-discarded", "internal/local/life.go", "discard it silently\n\t\tl.deadLetter(message)", "discard it silently"},
 	{"suspended-queue-kept", "internal/local/life.go", "l.process.SendSystemMessage(nil, &actor.ResumeMailbox{})", ""},
 	{"panic-unreported", "internal/local/life.go", "request.Panicked()", ""},

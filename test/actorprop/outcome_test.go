@@ -17,6 +17,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/errtext"
 	"railyard/rma"
 )
 
@@ -300,6 +301,7 @@ func (x *trial) callPipeline() {
 	time.Sleep(time.Second) // for copies that are still on their way
 	x.locked(func() {
 		for _, p := range probes {
+			x.check(errtext.Result(p.err) == nil, "%v", errtext.Result(p.err))
 			class, settled := classOf(p.err), p.replied
 			if settled.IsZero() {
 				settled = latest(p.sent, p.handled, x.lastStop)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/endpoint"
+	"railyard/internal/support/errtext"
 	"railyard/rma"
 )
 
@@ -68,6 +69,8 @@ func (l *ledger) completed(x *transfer, err error, ended bool) {
 	switch {
 	case x.results > 1:
 		l.fail("%v has a second result: %v", x, err)
+	case errtext.Result(err) != nil:
+		l.fail("%v: %v", x, errtext.Result(err))
 	case err == nil && !bytes.Equal(x.dst, x.src):
 		l.fail("%v succeeded without its data", x)
 	case ended && (err == nil || unknown):

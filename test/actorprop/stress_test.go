@@ -17,6 +17,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/support/errtext"
 )
 
 var stressFor = flag.Duration("stress", 0, "run TestStress for this long, in real time")
@@ -163,7 +164,7 @@ func (s *stress) call(rng *rand.Rand) {
 	for took, most := int64(time.Since(began)), s.slowest.Load(); took > most && !s.slowest.CompareAndSwap(most, took); {
 		most = s.slowest.Load()
 	}
-	ok := ctx.Err() == nil
+	ok := ctx.Err() == nil && errtext.Result(err) == nil
 	switch classOf(err) {
 	case "answered":
 		s.classes[0].Add(1)

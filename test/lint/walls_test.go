@@ -92,26 +92,28 @@ var programs = map[string]wall{
 	// What several programs share: no user can import it.
 	"internal": {own: []string{"rma"}, modules: []string{protoactor, protobuf, xsys}},
 	// The parts of package actors.
-	"actors/internal": {own: []string{"internal/hostapi", "internal/inbound", "internal/outbound",
+	"actors/internal": {own: []string{"internal/cause", "internal/hostapi", "internal/inbound", "internal/outbound",
 		"endpoint", "endpoint/session", "rma", "wire", "supervision", "internal/backlog", "internal/shutdown", "snapshot", "rail", "internal/splice",
 		"internal/feature", "internal/local", "internal/mem", "internal/peerclock", "internal/protoactor", "internal/protoactor/remoting"},
 		modules: []string{protoactor, protobuf, xsys, zap}},
 	// Buffers that a socket sends without a copy.
 	"internal/splice": {own: []string{"internal/mem"}, modules: []string{xsys}},
 	// The adapter to local actors.
-	"internal/local": {own: []string{"internal/protoactor", "rma"}, modules: []string{protoactor}},
+	"internal/local": {own: []string{"internal/cause", "internal/protoactor", "rma"}, modules: []string{protoactor}},
 	// Queues and credit of outgoing messages, and the part of an endpoint that only package actors uses.
-	"internal/outbound":            {own: []string{"endpoint/session", "internal/feature", "internal/presence", "internal/sessionapi", "rma", "wire"}},
-	"internal/presence":            {own: []string{"wire"}},
-	"internal/sessionapi":          {},
-	"internal/verbsapi":            {own: []string{"rail"}},
-	"internal/inbound":             {own: []string{"internal/outbound"}},
-	"internal/hostapi":             {own: []string{"internal/peerclock", "internal/feature", "internal/outbound", "internal/presence", "internal/shutdown", "wire"}},
+	"internal/outbound": {own: []string{"internal/cause",
+		"endpoint/session", "internal/feature", "internal/presence", "internal/sessionapi", "rma", "wire"}},
+	"internal/presence":   {own: []string{"wire"}},
+	"internal/sessionapi": {},
+	"internal/verbsapi":   {own: []string{"rail"}},
+	"internal/inbound":    {own: []string{"internal/outbound"}},
+	"internal/hostapi": {own: []string{"internal/sessionapi",
+		"internal/peerclock", "internal/feature", "internal/outbound", "internal/presence", "internal/shutdown", "wire"}},
 	"actors/internal/localcopy":    {own: []string{"internal/mem", "rma"}},
 	"actors/internal/certificates": {own: []string{"internal/textfile", "snapshot"}, modules: []string{zap}},
 	// What a node records for its operator.
 	"internal/backlog":   {own: []string{"snapshot"}, modules: []string{zap}},
-	"internal/incidents": {own: []string{"rma", "snapshot"}, modules: []string{zap}},
+	"internal/incidents": {own: []string{"internal/cause", "rma", "snapshot"}, modules: []string{zap}},
 	"internal/latency":   {own: []string{"endpoint", "internal/outbound", "internal/peerclock", "rail", "snapshot", "wire"}},
 	"internal/problems":  {own: []string{"snapshot"}},
 	// The rate limit of every node's log.

@@ -213,7 +213,7 @@ func (f *files) clientCertificate(request *tls.CertificateRequestInfo) (*tls.Cer
 // verifyServer is a dialer's check that its peer's certificate comes from a current CA. The handshake checks the name.
 func (f *files) verifyServer(state tls.ConnectionState) error {
 	if len(state.PeerCertificates) == 0 {
-		return errors.New("actors: peer presented no certificate")
+		return errors.New("peer presented no certificate")
 	}
 	_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{
 		Roots: f.current().roots, Intermediates: poolOf(state.PeerCertificates[1:]),

@@ -19,6 +19,7 @@ import (
 	"railyard/actors/internal/cache"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/cause"
 	"railyard/wire"
 )
 
@@ -122,7 +123,7 @@ func (c *Codec) Encode(s Serializer, message any) (name string, payload []byte, 
 	typeName := s.TypeName(message)
 	if typeName == "" {
 		if hint := c.pointerHint(message); hint != "" && s.Name() == SerializerJSON {
-			return "", nil, fmt.Errorf("message type %T%s: %w", message, hint, ErrNotProtobuf)
+			return "", nil, cause.Reword(ErrNotProtobuf, "message type %T%s: %v", message, hint, ErrNotProtobuf)
 		}
 		return "", nil, fmt.Errorf("serializer %q does not support message type %T: %w", s.Name(), message, ErrNotProtobuf)
 	}
@@ -143,7 +144,7 @@ func (c *Codec) AsProtobuf(message any) (proto.Message, error) {
 	case nil:
 		return nil, ErrNilMessage
 	default:
-		return nil, fmt.Errorf("message type %T%s: %w", message, c.pointerHint(message), ErrNotProtobuf)
+		return nil, cause.Reword(ErrNotProtobuf, "message type %T%s: %v", message, c.pointerHint(message), ErrNotProtobuf)
 	}
 }
 

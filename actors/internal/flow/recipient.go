@@ -48,6 +48,7 @@ func newRecipient(n *Node, id string, p actor.Process) *Recipient {
 		r.router = protoactor.IsRouter(p)
 		return r
 	}
+	local.TracePanics(id, p)
 	own, _ := r.box.Box.(*Inbox)
 	r.prompt = r.box.Prompt
 	if own != nil && r.prompt && own.workers.Load() == nil {

@@ -22,11 +22,11 @@ import (
 
 // The errors of this package. Package actors documents them.
 var (
-	ErrAlloc        = errors.New("actors: cannot allocate memory")
-	ErrInUse        = errors.New("actors: memory is in use (revoke its regions and wait for its operations first)")
-	ErrNotAllocated = errors.New("actors: not a live allocation of this node")
-	ErrClosed       = errors.New("actors: buffer pool is closed")
-	ErrReleased     = errors.New("actors: buffer was released")
+	ErrAlloc        = errors.New("cannot allocate memory")
+	ErrInUse        = errors.New("memory is in use (revoke its regions and wait for its operations first)")
+	ErrNotAllocated = errors.New("not a live allocation of this node")
+	ErrClosed       = errors.New("buffer pool is closed")
+	ErrReleased     = errors.New("buffer was released")
 )
 
 // Arena is the node's memory outside the Go heap.

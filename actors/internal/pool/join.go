@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"railyard/internal/cause"
 	"railyard/rma"
 )
 
@@ -21,10 +22,10 @@ func (p *Pool) Join(buffers []*Buffer, rights rma.Rights, terms Terms) (*Buffer,
 	for i, b := range buffers {
 		switch {
 		case b == nil || b.pool != p:
-			return nil, fmt.Errorf("buffer %d is not from this pool: %w", i, ErrNotAllocated)
+			return nil, cause.Reword(ErrNotAllocated, "buffer %d is not from this pool", i)
 		case b.size != buffers[0].size:
-			return nil, fmt.Errorf("buffer %d has %d bytes, and the first has %d (all must have one size): %w",
-				i, b.size, buffers[0].size, rma.ErrBounds)
+			return nil, cause.Reword(rma.ErrBounds, "buffer %d has %d bytes, and the first has %d (all must have one size)",
+				i, b.size, buffers[0].size)
 		}
 		if err := b.Err(); err != nil { // before the check for overlaps, since its memory may be another buffer's by now
 			return nil, fmt.Errorf("buffer %d: %w", i, err)
@@ -59,7 +60,7 @@ func (b *Buffer) addJoin(join *Buffer, rights rma.Rights) error {
 	case b.cause != nil:
 		return b.cause
 	case !b.rights.Allows(rights):
-		return fmt.Errorf("it allows %s, not %s: %w", b.rights, rights, rma.ErrRights)
+		return cause.Reword(rma.ErrRights, "it allows %s, not %s", b.rights, rights)
 	case b.joins == nil:
 		b.joins = make(map[*Buffer]struct{})
 	}

@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/actors/internal/extent"
+	"railyard/internal/cause"
 	"railyard/rma"
 )
 
@@ -143,7 +144,7 @@ func (p *Pool) take(ctx context.Context, pages int) (allotment, error) {
 	case a, ok = <-w.result:
 	case <-ctx.Done():
 		if err := p.giveUp(turn); err != nil {
-			return a, fmt.Errorf("%w: %w", err, ctx.Err())
+			return a, cause.Ended(ctx.Err(), err)
 		}
 		a, ok = <-w.result
 	}
@@ -185,7 +186,7 @@ func (p *Pool) allot(pages int) (allotment, bool) {
 
 // fullError is called with the lock held.
 func (p *Pool) fullError() error {
-	return fmt.Errorf("%d buffers hold %d bytes, and PoolConfig.Limit is %d: %w", p.buffers, p.used*pageSize, p.memory.Len(), rma.ErrLimit)
+	return cause.Reword(rma.ErrLimit, "%d buffers hold %d bytes, and PoolConfig.Limit is %d", p.buffers, p.used*pageSize, p.memory.Len())
 }
 
 func (p *Pool) closedError() error {

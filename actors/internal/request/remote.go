@@ -1,9 +1,9 @@
 package request
 
 import (
-	"fmt"
 	"slices"
 
+	"railyard/internal/cause"
 	"railyard/rma"
 )
 
@@ -152,13 +152,13 @@ func (r *Request) replaceLegs(match func(*leg) bool, adopt Adopt, cause error) {
 
 // sessionEnded drops the copies at a session's node. Those that the node has forwarded remain, and are adopted.
 func (r *Request) sessionEnded(s Session, cause error, adopt Adopt) {
-	r.replaceLegs(func(l *leg) bool { return l.on(s) || l.reporter == s }, adopt, fmt.Errorf("no reply from %s: %w", s.Address(), cause))
+	r.replaceLegs(func(l *leg) bool { return l.on(s) || l.reporter == s }, adopt, cause)
 }
 
 // hopLost drops the copies that a node has forwarded in a session which has ended, unless they are adopted.
 func (r *Request) hopLost(by Session, lost Hop, adopt Adopt) {
 	r.replaceLegs(func(l *leg) bool { return l.reporter == by && l.ID == lost.ID && !r.hasLeft(lost.Address) }, adopt,
-		fmt.Errorf("%s lost %s, to which it forwarded the request: %w", by.Address(), lost.Address, rma.ErrEndpointDown))
+		cause.Reword(rma.ErrEndpointDown, "the request was forwarded to %s, which was then lost", cause.Printable(lost.Address)))
 }
 
 // has reports whether the request is open, and has a leg that matches.
@@ -166,4 +166,16 @@ func (r *Request) has(match func(*leg) bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return !r.ended && slices.ContainsFunc(r.legs, func(l leg) bool { return match(&l) })
+}
+
+// Whereabouts returns what carries the latest copy that is at another node, and that node's address if a third has forwarded it.
+// Both are zero if all copies are on this node.
+func (r *Request) Whereabouts() (by Carrier, forwardedTo string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.legs) == 0 {
+		return nil, ""
+	}
+	last := r.legs[len(r.legs)-1]
+	return last.carrier, last.Address
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/internal/cause"
 	"railyard/rma"
 )
 
@@ -83,6 +84,9 @@ func (r *Request) failure() error {
 		return r.cause
 	}
 	// Only the text: an error such as actor.ErrDeadLetter would invite a retry.
+	if r.cause == actor.ErrDeadLetter { //nolint:errorlint // a wrapped one has a reason
+		return rma.Unknown(errors.New("the request was passed on, and then found no actor"))
+	}
 	return rma.Unknown(fmt.Errorf("the request was passed on, and then failed: %s", r.cause.Error()))
 }
 
@@ -166,7 +170,7 @@ func (r *Request) Route() (mark int32) {
 func (r *Request) Routed(mark int32) {
 	r.update(func() {
 		if r.active--; r.passes == mark {
-			r.drop(fmt.Errorf("the router has no routee for it: %w", actor.ErrDeadLetter))
+			r.drop(cause.New("the router has no routee for it", actor.ErrDeadLetter))
 		} else {
 			r.copies--
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/asynkron/protoactor-go/remote"
 	"go.uber.org/zap"
 
+	"railyard/internal/cause"
 	"railyard/internal/outbound"
 	"railyard/internal/protoactor"
 	"railyard/rma"
@@ -87,7 +88,7 @@ func Check(name, kind string) error {
 		return ErrUnknownKind
 	}
 	if len(name) > MaxName {
-		return alsoMatches{fmt.Errorf("the name has %d bytes; the limit is %d: %w", len(name), MaxName, rma.ErrTooLarge), ErrSpawnFailed}
+		return alsoMatches{cause.Reword(rma.ErrTooLarge, "the name has %d bytes; the limit is %d", len(name), MaxName), ErrSpawnFailed}
 	}
 	return nil
 }

@@ -9,15 +9,16 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/actors/internal/codec"
+	"railyard/internal/cause"
 	"railyard/rma"
 )
 
 // The errors of spawning. Package actors documents them.
 var (
-	ErrUnknownKind    = errors.New("actors: unknown actor kind (add it to the peer's Config.Kinds)")
-	ErrNameTaken      = errors.New("actors: actor name already in use")
-	ErrTooManySpawned = errors.New("actors: too many remotely spawned actors (raise the peer's Config.MaxSpawned)")
-	ErrSpawnFailed    = errors.New("actors: remote spawn failed (see the peer's log)")
+	ErrUnknownKind    = errors.New("unknown actor kind (add it to the peer's Config.Kinds)")
+	ErrNameTaken      = errors.New("actor name already in use")
+	ErrTooManySpawned = errors.New("too many remotely spawned actors (raise the peer's Config.MaxSpawned)")
+	ErrSpawnFailed    = errors.New("remote spawn failed (see the peer's log)")
 )
 
 // The status codes in addition to remote.ResponseStatusCode's.
@@ -38,7 +39,7 @@ const (
 	spawnShuttingDown = "shutdown"
 )
 
-var errShuttingDown = alsoMatches{fmt.Errorf("the peer is shutting down: %w", ErrSpawnFailed), ErrTooManySpawned}
+var errShuttingDown = alsoMatches{cause.Reword(ErrSpawnFailed, "the peer is shutting down"), ErrTooManySpawned}
 
 // explainRefusal logs why a peer's spawn is refused, and returns the response.
 func (n *Node) explainRefusal(peer, reason string) *actor.MessageEnvelope {
@@ -61,8 +62,9 @@ func spawnRefusal(header actor.ReadonlyMessageHeader) error {
 	}
 	switch reason {
 	case spawnQueueFull:
-		return alsoMatches{fmt.Errorf("%d concurrent spawn requests are waiting at the peer (retry, with fewer at a time): %w",
-			maxSpawning, rma.ErrLimit), ErrTooManySpawned}
+		return alsoMatches{cause.Reword(rma.ErrLimit,
+			"%d concurrent spawn requests are waiting at the peer (retry, with fewer at a time)",
+			maxSpawning), ErrTooManySpawned}
 	case spawnShuttingDown:
 		return errShuttingDown
 	default:
@@ -82,7 +84,7 @@ func (e alsoMatches) Unwrap() []error { return []error{e.error, e.other} }
 func Result(message any) (*actor.PID, error) {
 	header, answer, _ := actor.UnwrapEnvelope(message)
 	if _, dead := answer.(*actor.DeadLetterResponse); dead {
-		return nil, fmt.Errorf("%w: %w", ErrSpawnFailed, actor.ErrDeadLetter)
+		return nil, cause.Mark(ErrSpawnFailed, actor.ErrDeadLetter)
 	}
 	response, ok := answer.(*remote.ActorPidResponse)
 	if !ok {

@@ -242,7 +242,7 @@ func (s *stream) await(ctx context.Context) error {
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return fmt.Errorf("no response from the peer: %w", ctx.Err())
+			return s.peer.Explain(ctx.Err(), errors.New("no response from the peer"))
 		}
 	}
 }

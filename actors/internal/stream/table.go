@@ -13,6 +13,7 @@ import (
 
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/cause"
 	"railyard/internal/hostapi"
 	"railyard/internal/inbound"
 	"railyard/internal/shutdown"
@@ -136,7 +137,7 @@ func (t *Table) Dial(ctx context.Context, address, service string) (net.Conn, er
 		case <-time.After(pause):
 			s, err = t.dial(ctx, address, service)
 		case <-ctx.Done():
-			err = fmt.Errorf("%w: %w", err, ctx.Err())
+			err = cause.Ended(ctx.Err(), err)
 		}
 		pause = min(2*pause, 200*time.Millisecond)
 	}
@@ -165,7 +166,7 @@ func (t *Table) dial(ctx context.Context, address, service string) (*stream, err
 	}
 	e, err := t.node.Connect(ctx, address)
 	if err != nil {
-		return nil, err
+		return nil, cause.Bare(err)
 	}
 	if err := hostapi.Of(e).CheckAvailable(ctx, hostapi.NeedsApplication); err != nil {
 		return nil, err
@@ -234,7 +235,7 @@ func (t *Table) forget(e *endpoint.Endpoint) {
 func (t *Table) Down(e *endpoint.Endpoint, cause error) {
 	t.forget(e)
 	for _, s := range t.matching(func(s *stream) bool { return s.e == e }) {
-		s.fail(fmt.Errorf("stream with %s of service %q: %w", e.Address(), s.share.holder.Service, cause))
+		s.fail(cause)
 	}
 }
 

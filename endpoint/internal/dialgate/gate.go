@@ -2,10 +2,11 @@ package dialgate
 
 import (
 	"context"
-	"fmt"
 	"runtime"
 	"sync"
 	"time"
+
+	"railyard/internal/cause"
 )
 
 // Class selects the pool of an attempt.
@@ -107,7 +108,7 @@ func (g *Gate) Enter(ctx context.Context, r Request) (leave func(), err error) {
 	if !waited {
 		return leave, nil
 	}
-	return nil, fmt.Errorf("waiting behind this node's other connection attempts: %w", ctx.Err())
+	return nil, cause.New("waiting behind this node's other connection attempts", ctx.Err())
 }
 
 // Review releases those of a peer's waiting attempts that have become moot.

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"railyard/endpoint/session"
@@ -212,7 +211,7 @@ func (in *incoming) findOrOpenSession(ctx context.Context) (Endpoint, wire.Refus
 			case errors.Is(err, rma.ErrShutdown):
 				return nil, wire.RefusalCode_SHUTTING_DOWN, "shutting down"
 			case errors.Is(err, rma.ErrLimit):
-				return nil, wire.RefusalCode_LIMIT, strings.TrimSuffix(err.Error(), ": "+rma.ErrLimit.Error())
+				return nil, wire.RefusalCode_LIMIT, err.Error()
 			case !errors.Is(err, ErrPeerExists): // not LIMIT, at which the dialer gives up
 				return nil, wire.RefusalCode_BUSY, err.Error()
 			}

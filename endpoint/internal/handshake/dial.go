@@ -3,11 +3,11 @@ package handshake
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"time"
 
 	"railyard/endpoint/internal/errs"
 	"railyard/endpoint/session"
+	"railyard/internal/cause"
 	"railyard/internal/feature"
 	"railyard/internal/peerclock"
 	"railyard/rail"
@@ -32,13 +32,13 @@ func (n *Node) Dial(ctx context.Context, e Endpoint, conn rail.Conn, id wire.Rai
 	peer := e.Address()
 	if deadline, ok := ctx.Deadline(); ok {
 		if err := conn.SetDeadline(deadline); err != nil {
-			return nil, fmt.Errorf("handshake with %s: %w", peer, err)
+			return nil, cause.Brief(err)
 		}
 	}
 	connectedAt := n.Now()
 	greeting, err := n.ReadGreeting(conn, peer, snapshot(e).encrypted)
 	if err != nil {
-		return nil, fmt.Errorf("waiting for the handshake of %s at %s: %w", peer, conn.RemoteAddr(), err)
+		return nil, err
 	}
 	o := &outgoing{node: n, e: e, conn: conn, rail: id, generation: g, greeting: greeting}
 	if err := o.checkChallenge(); err != nil {
@@ -50,7 +50,7 @@ func (n *Node) Dial(ctx context.Context, e Endpoint, conn rail.Conn, id wire.Rai
 	if err := e.Locked(o.buildHello); err != nil {
 		return nil, err
 	}
-	answer, err := exchange(conn, peer, o.hello)
+	answer, err := exchange(conn, o.hello)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +64,7 @@ func (n *Node) Dial(ctx context.Context, e Endpoint, conn rail.Conn, id wire.Rai
 	}
 	if err != nil {
 		e.DropLink(id, g)
-		return nil, fmt.Errorf("confirming a rail to %s: %w", peer, err)
+		return nil, cause.Brief(err)
 	}
 	return link, nil
 }
@@ -101,7 +101,7 @@ func (o *outgoing) checkChallenge() error {
 	if who == session.Restarted { // otherwise the known process still responds, and its session stays (rule 8)
 		o.e.Notify(Event{Kind: PeerRestarted})
 	}
-	return fmt.Errorf("node %s has a new incarnation: %w", o.e.Address(), rma.ErrPeerRestarted)
+	return rma.ErrPeerRestarted
 }
 
 // graceHeartbeats is for how many more heartbeats an old connection must stay silent after the peer has answered on a new one. A peer
@@ -126,7 +126,7 @@ func (o *outgoing) replaceOlder(ctx context.Context, connectedAt time.Duration) 
 		select {
 		case <-time.After(graceHeartbeats * o.node.Heartbeat):
 		case <-ctx.Done():
-			return fmt.Errorf("rail to %s: %w", o.e.Address(), ctx.Err())
+			return ctx.Err()
 		}
 		o.e.ReportSocket(old)
 		err = o.e.Locked(func(View) error {
@@ -142,7 +142,7 @@ func (o *outgoing) replaceOlder(ctx context.Context, connectedAt time.Duration) 
 			return rail.ErrNotNeeded
 		}
 		if !v.State.opener || !v.Session.Lane(o.rail).Reserve(o.generation) {
-			return fmt.Errorf("generation %d of rail %d to %s: %w", o.generation, o.rail, o.e.Address(), rail.ErrSuperseded)
+			return rail.ErrSuperseded
 		}
 		return nil
 	})
@@ -171,7 +171,7 @@ func (n *Node) fenceOlder(ctx context.Context, e Endpoint, id wire.RailID, g wir
 		case <-done:
 			return e.Locked(func(v View) error { return v.Err })
 		case <-ctx.Done():
-			return fmt.Errorf("waiting for the old connection of rail %d to %s to end: %w", id, e.Address(), ctx.Err())
+			return cause.New("the rail's old connection has not ended", ctx.Err())
 		}
 	}
 }
@@ -211,13 +211,13 @@ func (o *outgoing) buildHello(v View) error {
 }
 
 // exchange sends a Hello and reads the Answer.
-func exchange(conn rail.Conn, peer string, h *wire.Hello) (*wire.Answer, error) {
+func exchange(conn rail.Conn, h *wire.Hello) (*wire.Answer, error) {
 	if err := writeFrame(conn, wire.KindHello, h); err != nil {
-		return nil, fmt.Errorf("hello to %s: %w", peer, err)
+		return nil, cause.Brief(err)
 	}
 	answer := &wire.Answer{}
 	if err := wire.ReadHandshake(conn, wire.KindAnswer, answer); err != nil {
-		return nil, fmt.Errorf("no handshake response from %s (check that the secrets match): %w", peer, err)
+		return nil, unanswered(err)
 	}
 	return answer, nil
 }
@@ -226,7 +226,7 @@ func exchange(conn rail.Conn, peer string, h *wire.Hello) (*wire.Answer, error) 
 func (o *outgoing) handleAnswer(a *wire.Answer) (*wire.Confirm, error) {
 	c, h, state := o.greeting.Challenge, o.hello, snapshot(o.e)
 	if !bytes.Equal(h.GetSession(), state.id[:]) { // we have adopted the peer's session, and the key for this Answer is gone
-		return nil, fmt.Errorf("rail to %s, whose session superseded ours: %w", o.e.Address(), rail.ErrSuperseded)
+		return nil, cause.New("the peer's session has superseded this one", rail.ErrSuperseded)
 	}
 	key := o.greeting.ProofKey(state.key)
 	authentic := session.SameProof(a.GetMac(), session.AnswerProof(key, c, h, a))
@@ -234,7 +234,11 @@ func (o *outgoing) handleAnswer(a *wire.Answer) (*wire.Confirm, error) {
 		if authentic {
 			o.node.notifyRefusal(o.e, h, a)
 		}
-		return nil, o.node.refusedByPeer(o.e.Address(), a)
+		err := o.node.refusedByPeer(o.e.Address(), a)
+		if a.GetCode() == wire.RefusalCode_INSECURE && o.node.TLS == nil {
+			err = cause.Mark(err, cause.ErrNeedsTLS)
+		}
+		return nil, err
 	}
 	if !authentic || !bytes.Equal(a.GetNonce(), h.GetNonce()) {
 		return nil, o.refused(wire.RefusalCode_UNAUTHENTIC, "response failed authentication (check that the secrets match)")

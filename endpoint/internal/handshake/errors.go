@@ -1,6 +1,8 @@
 package handshake
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -8,6 +10,7 @@ import (
 	"syscall"
 
 	"railyard/endpoint/internal/errs"
+	"railyard/internal/cause"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -21,6 +24,7 @@ const SharedAddressAdvice = "nodes behind NAT, such as containers, each need an 
 var (
 	errNoEcho    = errors.New("hello does not echo the challenge (stale or forged)")
 	errSentEarly = errors.New("client sent data before the handshake challenge")
+	errNoTLS     = errors.New("the peer requires TLS, and this node has none (set Config.TLS on both)")
 	// errNoHello is the normal end of a connection that was only opened to see which node answers.
 	errNoHello = errors.New("closed without sending data")
 )
@@ -32,6 +36,11 @@ type refusal struct {
 }
 
 func (r *refusal) Unwrap() error { return r.error }
+
+// Is serves errors.Is.
+func (r *refusal) Is(target error) bool {
+	return r.code == wire.RefusalCode_UNAUTHENTIC && errors.Is(target, cause.ErrSecret)
+}
 
 func (n *Node) refused(peer string, code wire.RefusalCode, reason string) error {
 	return &refusal{n.RefusedError(peer, code, reason), code}
@@ -45,9 +54,33 @@ func (n *Node) refusedByPeer(peer string, a *wire.Answer) error {
 // tlsError is a TLS handshake that either end has rejected.
 type tlsError struct{ err error }
 
-func (e *tlsError) Error() string { return "TLS error: " + e.err.Error() }
+func (e *tlsError) Error() string {
+	if alert, ok := errors.AsType[*net.OpError](e.err); ok && alert.Op == "remote error" { // how crypto/tls reports an alert
+		return "the peer rejected this node's certificate or TLS settings: " + alert.Err.Error()
+	}
+	if invalid, ok := errors.AsType[*tls.CertificateVerificationError](e.err); ok {
+		return "the peer's certificate: " + invalid.Err.Error()
+	}
+	if isCertificateError(e.err) { // from VerifyConnection
+		return "the peer's certificate: " + e.err.Error()
+	}
+	return "TLS handshake: " + e.err.Error()
+}
 
 func (e *tlsError) Unwrap() error { return e.err }
+
+func isCertificateError(err error) bool {
+	return errors.As(err, new(x509.UnknownAuthorityError)) || errors.As(err, new(x509.CertificateInvalidError)) ||
+		errors.As(err, new(x509.HostnameError))
+}
+
+// unanswered returns the error for a Hello whose Answer could not be read. A node with another secret hangs up at that point.
+func unanswered(err error) error {
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+		return cause.Mark(fmt.Errorf("the peer closed the handshake; %w", cause.ErrSecret), err)
+	}
+	return fmt.Errorf("no response to the handshake: %w", err)
+}
 
 // Incompatible reports whether a handshake failed because the two nodes' secrets, TLS settings or versions do not match. Unlike an
 // outage, that needs an operator.
@@ -58,12 +91,15 @@ func Incompatible(err error) bool {
 		return true
 	}
 	var rejected *tlsError
-	return errors.As(err, &rejected)
+	return errors.As(err, &rejected) || errors.Is(err, errNoTLS)
 }
 
 // isOffense reports whether an incoming handshake failed in a way that a legitimate peer's does not. Broken paths and busy nodes are
 // normal. An unfinished TLS handshake always counts, because it is the most expensive failure.
 func isOffense(err error) bool {
+	if errors.Is(err, errNoTLS) { // it costs nothing, and the host's other nodes must not be delayed for it
+		return false
+	}
 	return Incompatible(err) || errors.Is(err, wire.ErrMalformed) || errors.Is(err, errNoEcho) || errors.Is(err, errSentEarly)
 }
 

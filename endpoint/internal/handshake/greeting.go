@@ -43,7 +43,7 @@ func (n *Node) sendGreeting(conn rail.Conn) (g Greeting, err error) {
 	case first != tlsHandshakeRecord:
 		return g, nil
 	case n.TLS == nil:
-		return g, errors.New("the peer requires TLS, and this node has none (set Config.TLS on both)")
+		return g, errNoTLS
 	}
 	if g.tls, err = startTLS(securable, n.TLS, false); err != nil {
 		return g, &tlsError{err}
@@ -91,12 +91,12 @@ func (n *Node) ReadGreeting(conn rail.Conn, peer string, needTLS bool) (Greeting
 			"the peer offers no TLS, which this node requires (set Config.TLS on both)")
 	}
 	if err != nil {
-		return Greeting{}, fmt.Errorf("node %s: %w", plain.GetNode(), &tlsError{err})
+		return Greeting{}, &tlsError{err}
 	}
 	inner := &wire.Challenge{}
 	// In TLS 1.3 a client learns only at its first read that the server has rejected its certificate.
 	if err := wire.ReadHandshake(conn, wire.KindChallenge, inner); err != nil {
-		return Greeting{}, fmt.Errorf("node %s rejected the TLS handshake: %w", plain.GetNode(), &tlsError{err})
+		return Greeting{}, &tlsError{err}
 	}
 	return Greeting{Challenge: inner, tls: state}, nil
 }

@@ -64,7 +64,7 @@ func TestMismatchedSecretsGetNoAnswerAndCreateNoEndpoint(t *testing.T) {
 	for _, secrets := range [][2]string{{"one", "other"}, {"one", ""}, {"", "other"}} {
 		onNetwork(t, func(t *testing.T, start starter) {
 			a, b := start("a:1", secrets[0]), start("b:1", secrets[1])
-			require.ErrorContains(t, a.dial(a.open(b), 1), "no handshake response")
+			require.ErrorContains(t, a.dial(a.open(b), 1), "the same secret")
 			require.Nil(t, b.endpoint(a.Address))
 			require.EqualValues(t, 1, b.server.Stats().Offenses)
 		})

@@ -56,7 +56,7 @@ func (n *Node) Probe(e Endpoint, conn rail.Conn, report []byte, padding int) (ec
 	key := greeting.ProofKey(state.key)
 	h.Mac = session.HelloProof(key, c, h)
 	sent := n.Now()
-	answer, err := exchange(conn, peer, h)
+	answer, err := exchange(conn, h)
 	echo = Echo{n.Now() - sent, answer.GetDevice()}
 	switch {
 	case err != nil:

@@ -90,11 +90,11 @@ func startTLS(conn rail.Securable, cfg *tls.Config, dialer bool) (*tlsState, err
 		return nil, err
 	}
 	if state.NegotiatedProtocol != alpnProtocol || len(state.PeerCertificates) == 0 {
-		return nil, fmt.Errorf("%s did not negotiate the ALPN protocol %s", conn.RemoteAddr(), alpnProtocol)
+		return nil, fmt.Errorf("the peer did not negotiate the ALPN protocol %s", alpnProtocol)
 	}
 	exporter, err := state.ExportKeyingMaterial(exporterLabel, nil, exporterSize)
 	if err != nil {
-		return nil, fmt.Errorf("exporting TLS keying material for %s: %w", conn.RemoteAddr(), err)
+		return nil, fmt.Errorf("exporting keying material: %w", err)
 	}
 	return &tlsState{exporter: exporter, peer: state.PeerCertificates[0]}, nil
 }

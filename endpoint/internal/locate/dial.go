@@ -32,7 +32,7 @@ func (l *Locator) Ask(ctx context.Context, d paths.Dial, peer string) (Contact, 
 	err := l.WithConn(ctx, d, func(conn rail.Conn) error {
 		challenge, err := l.Greet(conn, peer)
 		if err != nil {
-			return greetingError(d.To, err)
+			return greetingError(err)
 		}
 		c.Node = challenge.GetNode()
 		c.Leaving = feature.IsLeaving(challenge)

@@ -1,13 +1,16 @@
 package locate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"syscall"
 
 	"railyard/endpoint/internal/errs"
+	"railyard/internal/cause"
 )
 
 // ErrBadAddress matches an error of Find if the address is malformed, so that no later attempt can succeed.
@@ -19,12 +22,15 @@ var errNoHandshake = errors.New("no Railyard handshake")
 var ErrDeclined = fmt.Errorf("%w", errNoHandshake)
 
 // greetingError returns the error of an attempt that has connected, and then failed.
-func greetingError(address string, err error) error {
-	kind := ErrDeclined
-	if isTimeout(err) {
-		kind = errNoHandshake
+func greetingError(err error) error {
+	switch {
+	case isTimeout(err):
+		return cause.New("the port accepts connections but does not greet as a rail does "+
+			"(is it the admin port, another program, or a frozen process?)", errNoHandshake, err)
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
+		return cause.Mark(fmt.Errorf("%w (is the peer starting, or behind a proxy?)", err), ErrDeclined)
 	}
-	return fmt.Errorf("%w from %s: %w", kind, address, err)
+	return cause.Mark(err, ErrDeclined)
 }
 
 // ErrAllRefused matches an error of Find or FindNode if every address actively refused the connection. That indicates that the node's
@@ -37,15 +43,17 @@ type searchError struct {
 	triedAll bool // false if the race was canceled before every attempt had started
 }
 
-// Error gives each cause once, with the addresses at which it has occurred.
+// Error gives each cause once. The caller names the address that was tried first, so only the other causes come with theirs.
 func (s *searchError) Error() string {
 	var causes []string
+	var first string
 	addresses := make(map[string][]string)
 	s.eachCause(func(cause, address string) {
+		first = cmp.Or(first, address)
 		if !slices.Contains(causes, cause) {
 			causes = append(causes, cause)
 		}
-		if address != "" && !slices.Contains(addresses[cause], address) {
+		if cause != causes[0] && address != first && address != "" && !slices.Contains(addresses[cause], address) {
 			addresses[cause] = append(addresses[cause], address)
 		}
 	})
@@ -65,7 +73,7 @@ func (s *searchError) eachCause(visit func(cause, address string)) {
 			err.eachCause(visit)
 		case *addressError:
 			for _, failure := range err.failures {
-				visit(briefCause(failure, err.address))
+				visit(briefCause(failure), err.address)
 			}
 		default:
 			visit(err.Error(), "")
@@ -74,16 +82,16 @@ func (s *searchError) eachCause(visit func(cause, address string)) {
 }
 
 // briefCause reduces the usual failures of a dial to a few words.
-func briefCause(err error, address string) (cause, at string) {
+func briefCause(err error) string {
 	for _, errno := range []syscall.Errno{syscall.ECONNREFUSED, syscall.EHOSTUNREACH, syscall.ENETUNREACH} {
 		if errors.Is(err, errno) {
-			return errno.Error(), address
+			return errno.Error()
 		}
 	}
 	if isTimeout(err) && !errors.Is(err, errNoHandshake) {
-		return "no response", address
+		return "no response"
 	}
-	return err.Error(), ""
+	return cause.Brief(err).Error()
 }
 
 func abridge(list []string, separator string) string {

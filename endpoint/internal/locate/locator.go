@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"syscall"
 
+	"railyard/internal/cause"
 	"railyard/internal/paths"
 	"railyard/rail"
 	"railyard/wire"
@@ -72,7 +73,7 @@ func (l *Locator) checkForm(address string) error {
 	}
 	_, port, err := net.SplitHostPort(address)
 	if err != nil {
-		return fmt.Errorf("%w; %w", err, ErrBadAddress)
+		return cause.Mark(ErrBadAddress, err)
 	}
 	if n, err := strconv.Atoi(cmp.Or(port, "0")); err == nil && (n < 1 || n > math.MaxUint16) { // anything else may name a service
 		return fmt.Errorf("invalid port %q; %w", port, ErrBadAddress)
@@ -172,7 +173,7 @@ func (l *Locator) localFor(address string) []paths.Address {
 func (l *Locator) raceSources(ctx context.Context, peer string, t target) (Contact, error) {
 	sources := l.sources(t.address)
 	if len(sources) == 0 {
-		return Contact{}, fmt.Errorf("no rail of this node has the IP family and scope of %s: add one to Config.Rails", t.address)
+		return Contact{}, errors.New("no rail of this node has the address's IP family and scope (add one to Config.Rails)")
 	}
 	delay := sourceStagger
 	if !paths.Routed(sources[0].From) { // such addresses pair in list order, so a later source must not win a race
@@ -181,7 +182,7 @@ func (l *Locator) raceSources(ctx context.Context, peer string, t target) (Conta
 	won, failures := race(ctx, len(sources), delay, func(ctx context.Context, i int) (Contact, error) {
 		c, err := l.askWithFallback(ctx, sources[i], peer)
 		if err == nil && !l.isExpected(ctx, t, c) {
-			err = fmt.Errorf("%s belongs to node %s, not %s", t.address, c.Node, t.node)
+			err = fmt.Errorf("the address now belongs to node %s", c.Node)
 		}
 		if err != nil {
 			return Contact{}, err

@@ -135,7 +135,7 @@ func (t *Tracker) listenAtFirst(s *selection) (unbound []rail.Event, err error) 
 			t.devices = append(t.devices, d)
 			continue
 		}
-		failures = append(failures, fmt.Errorf("rail %d (%s): %w", i, w.Binding, err))
+		failures = append(failures, fmt.Errorf("rail %d: %w", i, err))
 		if i == 0 && errors.Is(err, syscall.EADDRINUSE) { // another process owns the address that this node's PIDs would have
 			return nil, failures[0]
 		}

@@ -21,6 +21,7 @@ const idSuffix = "/rma"
 type Port struct {
 	table *Table
 	pid   *actor.PID
+	peer  string
 
 	mu sync.Mutex
 	// Owner of the rest: mu. Close drops start and actor, so that a PID that outlives its endpoint does not keep it in memory.
@@ -33,8 +34,8 @@ type Port struct {
 var _ actor.Process = (*Port)(nil)
 
 // Open returns the port of the endpoint whose actor is owner.
-func (t *Table) Open(owner *actor.PID, start StartFunc) *Port {
-	p := &Port{table: t, start: start, actor: owner}
+func (t *Table) Open(owner *actor.PID, peer string, start StartFunc) *Port {
+	p := &Port{peer: peer, table: t, start: start, actor: owner}
 	p.pid = protoactor.BoundPID(t.system, owner.Id+idSuffix, p)
 	t.system.ProcessRegistry.Add(p, p.pid.Id)
 	return p
@@ -85,7 +86,7 @@ func (p *Port) SendUserMessage(pid *actor.PID, message any) {
 	case sender == nil:
 		p.table.log.Warn("operation message has no sender to receive Done (use Request)", zap.Stringer("kind", c.Kind))
 	case start == nil:
-		p.table.refuse(sender, id, c.Kind, cause)
+		p.table.refuse(sender, id, failure(c.Kind, p.peer, cause))
 	default:
 		p.table.begin(sender, p, id, &c, start)
 	}

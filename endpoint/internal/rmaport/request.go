@@ -5,6 +5,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/internal/cause"
 	"railyard/internal/mem"
 	"railyard/rma"
 )
@@ -42,7 +43,7 @@ func destinationOf(c *rma.OpConfig) []mem.Span {
 func (t *Table) begin(sender *actor.PID, p *Port, id uint64, c *rma.OpConfig, start StartFunc) {
 	req := &request{key: key{t.nameOf(sender), p, id}, dst: destinationOf(c)}
 	if err := t.admit(sender, req); err != nil {
-		t.finish(req, &rma.OpError{Op: c.Kind.String(), Err: err})
+		t.finish(req, failure(c.Kind, p.peer, err))
 		return
 	}
 	cancel := start(c, func(err error) { t.finish(req, err) })
@@ -56,10 +57,14 @@ func (t *Table) begin(sender *actor.PID, p *Port, id uint64, c *rma.OpConfig, st
 }
 
 // refuse answers a request to an endpoint that has ended.
-func (t *Table) refuse(sender *actor.PID, id uint64, kind rma.OpKind, cause error) {
+func (t *Table) refuse(sender *actor.PID, id uint64, err error) {
 	req := &request{key: key{sender: t.nameOf(sender), id: id}}
-	_ = t.admit(sender, req) // cause says more than its error
-	t.finish(req, &rma.OpError{Op: kind.String(), Err: cause})
+	_ = t.admit(sender, req) // err says more than its error
+	t.finish(req, err)
+}
+
+func failure(kind rma.OpKind, peer string, err error) error {
+	return cause.AtPeer(&rma.OpError{Op: kind.String(), Err: err}, peer)
 }
 
 // insert gives a request its ID, which it may take over from an orphan. Called with the lock held.

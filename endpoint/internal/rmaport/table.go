@@ -43,7 +43,7 @@ func (t *Table) handleEvent(event any) {
 		return
 	}
 	if id, c, ok := operationOf(e.Message); ok {
-		t.refuse(e.Sender, id, c.Kind, rma.ErrEndpointDown)
+		t.refuse(e.Sender, id, failure(c.Kind, "", rma.ErrEndpointDown))
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"railyard/actors/actorstest"
 	"railyard/group"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/errtext"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -296,6 +297,10 @@ func request(id uint32) []byte { return binary.BigEndian.AppendUint32(nil, id) }
 
 // outcome records what a call's error claims about a member. The ledger checks it at the end.
 func (w *world) outcome(what string, id uint32, rank int, err error) {
+	if err != nil {
+		flaw := errtext.Cause(err.Error())
+		w.check(flaw == nil, "%s %d at rank %d: %v", what, id, rank, flaw)
+	}
 	switch {
 	case err == nil:
 		coverage.add(what + ": succeeded")

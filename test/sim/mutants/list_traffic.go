@@ -59,7 +59,7 @@ var trafficMutants = []mutant{
 			undelivered`, `		if e.accepted != nil && !«on» {
 			undelivered`}),
 	trafficMutant("expired-send-goes-out", "churn", "outcome", "a send that has timed out stays queued, and is sent later",
-		edit{outboundWaiter, `	o.withdraw(now, w, fmt.Errorf("%w: %w", w.refusal, cause))`, `	if done := w.Done; «on» && o.moveToBudgetSilently(w) {
+		edit{outboundWaiter, `	o.withdraw(now, w, cause.Ended(end, w.refusal))`, `	if done := w.Done; «on» && o.moveToBudgetSilently(w) {
 		done(w.refusal)
 		return
 	}

@@ -49,7 +49,7 @@ func Run(ctx context.Context, o Options) (endpoint.PathReport, error) {
 	defer done()
 	e, err := node.Connect(connecting, o.Address)
 	if err != nil {
-		if advice := perf.SecretError(err, o.Secret); advice != nil {
+		if advice := perf.CredentialsError(err, o.Address, o.Secret); advice != nil {
 			return endpoint.PathReport{}, advice
 		}
 		return endpoint.PathReport{}, fmt.Errorf("%w; the check needs a session with any node, such as `railyard perf serve`", err)

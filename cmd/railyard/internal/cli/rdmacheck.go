@@ -38,7 +38,7 @@ func rdmaCheckCommand(s streams, do works) *cobra.Command {
 			if err = do.rdmaCheck(cmd.Context(), o, s.out); cmd.Context().Err() != nil {
 				return errInterrupted
 			}
-			if advice := perf.SecretError(err, o.Secret); advice != nil {
+			if advice := perf.CredentialsError(err, o.To, o.Secret); advice != nil {
 				return advice
 			}
 			return err

@@ -30,7 +30,7 @@ func TestSummaryTimesOnlyARejoinThatHappened(t *testing.T) {
 }
 
 func TestTableShowsWhyThePeerGaveUp(t *testing.T) {
-	for reason, want := range map[string]string{session.ErrRetiredByPeer.Error(): "silence", "reset": "reset", "": ""} {
+	for reason, want := range map[string]string{session.ErrRetiredByPeer.Error(): "silence", "": ""} {
 		v := railView{reason: reason}
 		v.explain(func() string { return "silence" })
 		assert.Equal(t, want, v.reason)

@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"syscall"
 	"time"
 
+	"railyard/internal/cause"
 	"railyard/internal/support/child"
 	"railyard/internal/support/load"
 )
@@ -39,6 +41,8 @@ type answer struct {
 	Address string `json:"address,omitempty"` // of the node, in the first answer
 	Report  report `json:"report"`
 	Error   string `json:"error,omitempty"`
+	// PortInUse says that Error is about a port which another program has taken.
+	PortInUse bool `json:"port_in_use,omitempty"`
 }
 
 // Patience of the two processes with each other.
@@ -64,7 +68,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	}
 	h, err := newHalf(s)
 	if err != nil {
-		return reply.Encode(answer{Error: err.Error()}) // it is the first process that says so, where it matters
+		return reply.Encode(answer{Error: err.Error(), PortInUse: errors.Is(err, syscall.EADDRINUSE)}) // the first process reports it
 	}
 	if err := reply.Encode(answer{Address: h.node.Address()}); err != nil {
 		return fmt.Errorf("writing to the parent process: %w", err)
@@ -192,6 +196,8 @@ func (r *remote) wait(ctx context.Context, id uint64, limit time.Duration) (answ
 				return answer{}, errGone
 			case a.ID < id:
 				continue
+			case a.PortInUse:
+				return a, cause.Reword(syscall.EADDRINUSE, "second process: %s", a.Error)
 			case a.Error != "":
 				return a, fmt.Errorf("second process: %s", a.Error)
 			}

@@ -291,9 +291,9 @@ func (v *railView) take(rails []rail.Status, is func(rail.Status) bool) {
 	}
 }
 
-// explain replaces a reason that only says that node b was quicker to notice a cut with what was noticed.
+// explain shows what either node has first noticed of a cut. The rail's own reason may only say that node b was quicker.
 func (v *railView) explain(firstCause func() string) {
-	if strings.Contains(v.reason, "the peer gave up on the connection") {
+	if v.reason != "" {
 		v.reason = cmp.Or(firstCause(), v.reason)
 	}
 }

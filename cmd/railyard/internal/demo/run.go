@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/netip"
 	"slices"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -168,8 +167,7 @@ func (r *run) second(ctx context.Context, near, far *setup, free func(int) ([]ne
 		if r.b, err = startRemote(ctx, r.options.Second, *far, r.options.Err); err == nil {
 			return nil
 		}
-		// The other process's error comes as a text.
-		if try == lays || !strings.Contains(err.Error(), syscall.EADDRINUSE.Error()) {
+		if try == lays || !errors.Is(err, syscall.EADDRINUSE) {
 			return fmt.Errorf("node b: %w", err)
 		}
 		if err := r.take(); err != nil {

@@ -105,7 +105,7 @@ func (b *bench) connect(ctx context.Context, to string, rails int) error {
 	defer cancel()
 	var err error
 	if b.endpoint, err = b.node.Connect(within, to); err != nil {
-		if advice := SecretError(err, b.o.Secret); advice != nil {
+		if advice := CredentialsError(err, to, b.o.Secret); advice != nil {
 			return advice
 		}
 		return fmt.Errorf("%w; the test needs a session with `railyard perf serve`", err)

@@ -1,18 +1,21 @@
 package perf
 
 import (
-	"fmt"
-	"strings"
+	"errors"
+
+	"railyard/internal/cause"
 )
 
-// SecretError returns err with advice on --secret-file if err is a handshake failure that a secret can cause, and otherwise nil.
-// The advice is not certain, because a node does not tell an unauthenticated dialer why it hangs up.
-func SecretError(err error, secret []byte) error {
+// CredentialsError returns err with the flag that would mend it, if a secret or TLS can be its cause, and otherwise nil.
+// The advice on secrets is not certain, because a node does not tell an unauthenticated dialer why it hangs up.
+func CredentialsError(err error, address string, secret []byte) error {
 	switch {
-	case err == nil || !strings.Contains(err.Error(), "the secrets match"): // the library has no sentinel for this
+	case errors.Is(err, cause.ErrNeedsTLS):
+		return cause.Reword(err, "%s requires TLS: pass --tls-cert, --tls-key and --tls-ca", address)
+	case !errors.Is(err, cause.ErrSecret):
 		return nil
 	case len(secret) == 0:
-		return fmt.Errorf("the node probably requires a secret; pass it with --secret-file: %w", err)
+		return cause.Reword(err, "%s probably requires a secret: pass --secret-file", address)
 	}
-	return fmt.Errorf("the secret in --secret-file is probably not the node's; omit the flag if the node has none: %w", err)
+	return cause.Reword(err, "the secret in --secret-file is probably not the node's; omit the flag if %s has none", address)
 }

@@ -214,7 +214,7 @@ func (d *drawing) below(f *Frame) []styledLine {
 		o := &f.Node.Failovers[len(f.Node.Failovers)-1-i]
 		gap, away, style := "stalled", "still down", red
 		if o.GapMs != nil {
-			gap = "stall " + span(milliseconds(*o.GapMs))
+			gap = "stall " + span(milliseconds(*cmp.Or(o.StallMs, o.GapMs)))
 		}
 		switch {
 		case o.OutageMs != nil:

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"railyard/internal/support/errtext"
 	"railyard/test/releases/internal/history"
 	"railyard/test/releases/internal/program"
 )
@@ -40,11 +41,17 @@ func (r *run) checkFailures() {
 	}
 }
 
-// checkErrors checks that an error matches DeadlineExceeded only at a deadline (principle 4).
+// checkErrors checks that an error matches DeadlineExceeded only at a deadline (principle 4), and that its text is well-formed.
 func (r *run) checkErrors() {
 	for _, m := range r.all {
 		if m.Expired && r.ours(m.From) && !r.afterExit(m) && !r.pastDeadline(m) {
 			r.report(Misleads, "%v has not reached a deadline at %v: %s", m, m.Failed, m.Cause)
+		}
+		// A partner's node, which may be of an older release, words some errors itself.
+		if m.Cause != "" && r.ours(m.From) && r.ours(m.To) {
+			if err := errtext.Cause(m.Cause); err != nil {
+				r.report(Stutters, "%v: %v", m, err)
+			}
 		}
 	}
 	for node, n := range r.h.Nodes {

@@ -62,6 +62,7 @@ const (
 	Deceives  Fault = "deceives"  // an upload succeeds, but the application does not get to use its bytes
 	Outlives  Fault = "outlives"  // a call has not returned although its node has shut down
 	Misleads  Fault = "misleads"  // an error matches DeadlineExceeded although no deadline has passed
+	Stutters  Fault = "stutters"  // an error names its peer twice, or repeats a clause
 	Remembers Fault = "remembers" // a cell with a past has another result than without
 	Lags      Fault = "lags"      // a group's throughput is well below an earlier release's
 )

@@ -1,0 +1,14 @@
+package cause
+
+import "errors"
+
+// These classify a failed handshake, so that the CLI can name the flag that would mend it.
+var (
+	// ErrSecret means that the secrets may differ. A node does not tell an unauthenticated dialer why it hangs up.
+	ErrSecret = errors.New("check that both nodes have the same secret")
+	// ErrNeedsTLS means that the peer has refused a connection because it was not encrypted.
+	ErrNeedsTLS = errors.New("the peer requires TLS")
+)
+
+// ErrUnreached marks a search for a peer that a shutdown has ended, which does not match rma.ErrNoRoute.
+var ErrUnreached = errors.New("the peer was never reached")

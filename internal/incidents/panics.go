@@ -1,0 +1,48 @@
+package incidents
+
+import (
+	"strings"
+	"time"
+	"unicode"
+
+	"go.uber.org/zap"
+)
+
+// panicKind identifies the panics that share a line. Values that differ only in their digits, such as an index, are of one kind.
+type panicKind struct {
+	actor, value string
+}
+
+// Panicked counts an actor's panic. The first of its kind is logged at once, and so is the first with a stack. The others are in the next
+// summary, so that one bug does not hide another. stack may be nil.
+func (l *Log) Panicked(actor string, value any, stack func() []byte) {
+	text := describe(value)
+	kind := panicKind{actor, strings.Join(strings.FieldsFunc(text, unicode.IsDigit), "")}
+	l.mu.Lock()
+	l.panicked++
+	e := l.panics.add(kind, l.panicked, time.Now())
+	due := e.count == 1 || stack != nil && !e.traced
+	e.text = text
+	e.traced = e.traced || stack != nil
+	l.scheduleSummary()
+	l.mu.Unlock()
+	if !due {
+		return
+	}
+	fields := []zap.Field{zap.String("actor", actor), zap.String("panic", text)}
+	if stack != nil {
+		fields = append(fields, zap.ByteString("stack", stack()))
+	}
+	l.log.Error("actor panicked", fields...)
+}
+
+// Stopped logs that a supervisor has stopped an actor that has panicked.
+func (l *Log) Stopped(actor string, value any) {
+	line := "actor stopped after a panic"
+	l.mu.Lock()
+	if l.restarts[actor] != nil {
+		line = "actor stopped after repeated panics"
+	}
+	l.mu.Unlock()
+	l.log.Error(line, zap.String("actor", actor), zap.String("panic", describe(value)))
+}
