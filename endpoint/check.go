@@ -95,13 +95,14 @@ func (e *Endpoint) CheckPaths(ctx context.Context) (PathReport, error) {
 	pairs := t.Checklist(rails.PathsUp())
 	report := PathReport{Peer: e.address, Pairs: make([]PairReport, len(pairs))}
 	tried := make([]paths.Path, len(pairs))
+	unconnected := make([]bool, len(pairs))
 	var group sync.WaitGroup
 	slots := make(chan struct{}, checkAtOnce)
 	for i, variants := range pairs {
 		slots <- struct{}{}
 		group.Go(func() {
 			defer func() { <-slots }()
-			tried[i], report.Pairs[i] = e.checkPair(ctx, t, variants)
+			tried[i], report.Pairs[i], unconnected[i] = e.checkPair(ctx, t, variants)
 		})
 	}
 	group.Wait()
@@ -119,14 +120,13 @@ func (e *Endpoint) CheckPaths(ctx context.Context) (PathReport, error) {
 		return PathReport{}, fmt.Errorf("checking the paths to %s: %w", e.address, err)
 	}
 	e.awaitRails(railset.Resurvey{})
-	report.conclude(e.rails.snapshot().Topology(), tried)
+	report.conclude(e.rails.snapshot().Topology(), tried, unconnected)
 	report.Remote.Assumed = !e.Has(feature.Ports)
 	return report, nil
 }
 
-// checkPair tries the variants of a pair in order, until one reaches the peer.
-func (e *Endpoint) checkPair(ctx context.Context, t *paths.Topology, variants []paths.Path) (paths.Path, PairReport) {
-	var r PairReport
+// checkPair tries the variants of a pair in order, until one reaches the peer. unconnected is that of verbsapi.Unconnected.
+func (e *Endpoint) checkPair(ctx context.Context, t *paths.Topology, variants []paths.Path) (_ paths.Path, r PairReport, unconnected bool) {
 	for _, p := range variants {
 		echo, err := e.sendProbe(ctx, t.Dial(p), nil, 0)
 		if err != nil {
@@ -134,14 +134,14 @@ func (e *Endpoint) checkPair(ctx context.Context, t *paths.Topology, variants []
 			continue
 		}
 		r = PairReport{Reachable: true, RTT: echo.RTT}
-		if verbsapi.PortsOf(e.m.cfg.Kinds[t.Dial(p).Kind]) != nil {
-			e.checkRDMA(ctx, t, p, &r)
+		if e.dialsRDMA(t.Dial(p)) {
+			unconnected = verbsapi.Unconnected(e.checkRDMA(ctx, t, p, &r))
 		} else {
 			e.checkPadding(ctx, t, p, &r)
 		}
-		return p, r
+		return p, r, unconnected
 	}
-	return variants[0], r
+	return variants[0], r, false
 }
 
 // checkPadding finds out whether full-size packets pass on a pair's byte stream.
@@ -163,7 +163,7 @@ func padding(t *paths.Topology) int {
 }
 
 // conclude fills in which NICs the pairs use, and what follows from that.
-func (r *PathReport) conclude(t *paths.Topology, tried []paths.Path) {
+func (r *PathReport) conclude(t *paths.Topology, tried []paths.Path, unconnected []bool) {
 	var working []paths.Path
 	for i, p := range tried {
 		local, remote := t.Uses(p)
@@ -171,6 +171,11 @@ func (r *PathReport) conclude(t *paths.Topology, tried []paths.Path) {
 		r.Pairs[i].Remote = PairEnd{p.Remote, remote.Egress, remote.Ingress, p.PinRemote}
 		if r.Pairs[i].FullSize {
 			working = append(working, p)
+		}
+	}
+	for i, p := range tried {
+		if unconnected[i] && t.Surplus(p.Pair, working) {
+			r.Pairs[i].Error = verbsapi.SurplusPair
 		}
 	}
 	local, remote := t.Risks(working)

@@ -26,8 +26,8 @@ const (
 	RDMAUntested RDMAResult = "untested"
 )
 
-// checkRDMA completes the report of a pair of RDMA ports whose connection setup has reached the peer.
-func (e *Endpoint) checkRDMA(ctx context.Context, t *paths.Topology, p paths.Path, r *PairReport) {
+// checkRDMA completes the report of a pair of RDMA ports whose connection setup has reached the peer. It returns the error of its probe.
+func (e *Endpoint) checkRDMA(ctx context.Context, t *paths.Topology, p paths.Path, r *PairReport) error {
 	working := e.workingRails(ctx)
 	if !e.Has(feature.RDMAProbes) {
 		r.RDMA = RDMAUntested
@@ -37,25 +37,20 @@ func (e *Endpoint) checkRDMA(ctx context.Context, t *paths.Topology, p paths.Pat
 			r.Reachable = false
 			r.Error = "no rail works on this pair, and the peer is too old to test it"
 		}
-		return
+		return nil
 	}
 	// Ports with a working rail have their buffers. A second set might exceed a limit on locked memory that is sufficient.
 	haveBuffers := slices.ContainsFunc(working, func(s rail.Status) bool { return s.Local == p.Local }) &&
 		slices.ContainsFunc(working, func(s rail.Status) bool { return s.Remote == p.Remote })
-	err := e.m.locator.WithConn(ctx, t.Dial(p), func(conn rail.Conn) error {
-		if _, err := e.m.local.Probe(handshakeEndpoint{e}, conn, nil, 0); err != nil {
-			return err
-		}
-		return verbsapi.ProberOf(conn).Probe(!haveBuffers)
-	})
-	if err != nil {
+	if err := e.probeQueuePair(ctx, t.Dial(p), !haveBuffers); err != nil {
 		r.RDMA = RDMAFailed
 		r.Reachable = errors.Is(err, verbsapi.ErrMTU)
 		r.Error = err.Error()
-		return
+		return err
 	}
 	r.RDMA = RDMAPassed
 	r.FullSize = true
+	return nil
 }
 
 // firstRoundTrip is how long a check waits for a new rail's first heartbeat to be answered.

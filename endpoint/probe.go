@@ -13,12 +13,14 @@ import (
 	"railyard/internal/feature"
 	"railyard/internal/paths"
 	"railyard/internal/railset"
+	"railyard/internal/verbsapi"
 	"railyard/rail"
 )
 
 // This file opens the short-lived connections to a peer that do not become rails.
 
-// probePath finds out whether the peer answers on a path. It only reads the greeting, unless it is to identify the address.
+// probePath finds out whether the peer answers on a path. It only reads the greeting, unless it is to identify the address or to test
+// RDMA ports.
 func (e *Endpoint) probePath(p railset.Probe) railset.Probed {
 	d, probed := p.Dial, railset.Probed{Path: p.Path, Result: paths.Failed}
 	e.inTurn(func() {
@@ -34,6 +36,16 @@ func (e *Endpoint) probePath(p railset.Probe) railset.Probed {
 		if probed.Result == paths.Reached && p.Identify && e.Has(feature.Paths) {
 			echo, err := e.sendProbe(e.m.ctx, d, nil, 0)
 			probed.Identified, probed.Behind = err == nil, echo.Device
+		}
+		if probed.Result == paths.Reached && e.dialsRDMA(d) && e.Has(feature.RDMAProbes) {
+			err := e.probeQueuePair(e.m.ctx, d, false)
+			e.log.Debug("queue pair probed", zap.String("local", d.From), zap.String("remote", d.To), zap.Error(err))
+			switch {
+			case verbsapi.Unconnected(err):
+				probed.Result = paths.Blocked
+			case err != nil:
+				probed.Result = paths.Failed
+			}
 		}
 	})
 	return probed
@@ -51,4 +63,18 @@ func (e *Endpoint) sendProbe(ctx context.Context, d paths.Dial, report []byte, p
 		return err
 	})
 	return echo, err
+}
+
+func (e *Endpoint) dialsRDMA(d paths.Dial) bool {
+	return verbsapi.PortsOf(e.m.cfg.Kinds[d.Kind]) != nil
+}
+
+// probeQueuePair sends RDMA packets on a path. See verbsapi.Prober.
+func (e *Endpoint) probeQueuePair(ctx context.Context, d paths.Dial, pinBuffers bool) error {
+	return e.m.locator.WithConn(ctx, d, func(conn rail.Conn) error {
+		if _, err := e.m.local.Probe(handshakeEndpoint{e}, conn, nil, 0); err != nil {
+			return err
+		}
+		return verbsapi.ProberOf(conn).Probe(pinBuffers)
+	})
 }

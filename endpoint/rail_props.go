@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +38,7 @@ func (e *Endpoint) railProps(r railset.StartRail) *actor.Props {
 	return props
 }
 
-// railDialer is a transport that dials on the present path of one rail, unless that path is excluded.
+// railDialer is a transport that dials on the present path of one rail, unless that path is excluded or the rail is held.
 type railDialer struct {
 	rail.Kind
 	e  *Endpoint
@@ -70,7 +71,7 @@ func (k *railDialer) Dial(ctx context.Context, _, _ string) (rail.Conn, error) {
 	if !ok || r.Dial.Kind == "" { // the rail was removed, or its number now belongs to a session that the peer opened
 		return nil, rail.ErrStopped
 	}
-	if err := rails.Exclusion(r.Path); err != nil {
+	if err := cmp.Or(rails.Exclusion(r.Path), r.Hold()); err != nil {
 		return nil, err
 	}
 	return k.e.m.locator.Dial(ctx, r.Dial)

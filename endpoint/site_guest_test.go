@@ -139,6 +139,7 @@ func TestGuestSite(t *testing.T) {
 	}{
 		{"weak ARP", testWeakARPWarns}, {"check", testCheckNamesTheCause}, {"late address", testAddressesComeLate},
 		{"renumbering", testPortsAreRenumbered}, {"another index", testAnAddressReturnsAtAnotherIndex}, {"cables", testEachCableOut},
+		{"direct cables", testDirectCables},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(t, site{t}) })
 	}
@@ -269,4 +270,37 @@ func testCheckNamesTheCause(t *testing.T, s site) {
 	s.onSwitch("link set to-b1 mtu 4100") // enough for the payload, and not for its headers
 	defer s.onSwitch("link set to-b1 mtu 4200")
 	check(true, "the same MTU")
+}
+
+// Two cables join a0 to b1, and a1 to b0. With Linux's default for ARP, TCP also connects the other two pairs, which are the preferred ones.
+func testDirectCables(t *testing.T, s site) {
+	s.onSwitch("link add cable up type bridge\nlink set to-a1 master cable\nlink set to-b0 master cable")
+	defer s.onSwitch("link set to-a1 master switch\nlink set to-b0 master switch\nlink del cable")
+	for nic := range siteAddresses {
+		s.set(nic, "arp_ignore", "0")
+		defer s.set(nic, "arp_ignore", "1")
+	}
+	const flush = "neigh flush to 10.78.0.0/24"
+	s.ip(flush)
+	defer s.ip(flush)
+	b := s.start("b")
+	for _, ports := range []int{2, 1} {
+		a := s.start("a", func(c *Config) { c.Bindings = c.Bindings[:ports] })
+		e := connectTo(t, a, b.Address())
+		s.awaitPaths(e, ports)
+		failures := len(a.events.of(rail.RailDown))
+		load := s.load(e, b)
+		for range 10 {
+			load.awaitMore()
+			require.LessOrEqual(t, e.IndependentPaths(), ports)
+		}
+		load.finish()
+		s.awaitPaths(e, ports)
+		for _, event := range a.events.of(rail.RailDown)[failures:] {
+			cabled := (paths.IP(event.Local).String() == siteAddresses["a0"]) == (paths.IP(event.Remote).String() == siteAddresses["b1"])
+			require.False(t, cabled, "a working rail was dropped: %v", event)
+		}
+		t.Logf("a client with %d ports: %d puts, %d rails lost meanwhile", ports, load.done.Load(), len(a.events.of(rail.RailDown))-failures)
+		a.leave(t, patience)
+	}
 }

@@ -3,8 +3,13 @@ package session
 import (
 	"time"
 
+	"railyard/internal/sessionapi"
 	"railyard/wire"
 )
+
+func init() {
+	sessionapi.Answered = func(g sessionapi.Generation) bool { return g.(*Generation).health.late.replies > 0 }
+}
 
 // liveness runs the ping exchange of one connection, and records when the peer was last heard. A Beat frame carries a
 // ping, a reply, or both. One with neither says that the reader is busy delivering what has arrived on this connection (rule 30).

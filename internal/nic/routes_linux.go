@@ -94,13 +94,20 @@ func (k kernel) routeOf(a paths.Address, own int, to netip.Addr) paths.Route {
 		r.PinnedNextHop = r.NextHop
 	case a.Shared: // it is pinned only as a Tied address
 	default:
+		r.Filtered = a.IsRDMA() && filtersReplies(a, r)
 		if hop, bits := k.hopOn(own, from, to); hop != nil {
 			gateway, _ := netip.AddrFromSlice(hop.Gw)
 			r.Gateway, r.PinnedNextHop = gateway.Unmap(), neighbor(hop, to)
-			r.Pinnable = canPin() && bits >= prefixLength(plain)
+			r.Pinnable = canPin() && bits >= prefixLength(plain) && !r.Filtered
 		}
 	}
 	return r
+}
+
+// filtersReplies reports whether strict reverse-path filtering drops what arrives on an address's NIC, because the route back avoids it.
+// A pinned dial then fails. Its ARP request also directs the peer to that NIC, which breaks ordinary sockets for several seconds.
+func filtersReplies(a paths.Address, r paths.Route) bool {
+	return paths.IP(a.Bound).Is4() && !slices.Contains(r.Exits(), a.NIC) && sysctl(a.NIC, "rp_filter") == 1
 }
 
 // lookup returns the route of a socket that is bound to the NIC with that index, or of an ordinary one if it is 0.

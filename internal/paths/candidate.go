@@ -29,6 +29,7 @@ type candidate struct {
 	labeled, near bool
 	lastResort    bool
 	preferred     bool
+	chosenSetup   bool  // see round.chooseSetups
 	rail          *Rail // nil unless a rail runs on the path
 }
 
@@ -209,7 +210,8 @@ func (t *Topology) Candidates() []Path {
 func (t *Topology) Checklist(running []Path) (list [][]Path) {
 	index := make(map[Pair]int)
 	for _, c := range t.dataCandidates(nil) {
-		if (c.lastResort || c.unpinned() || c.ends[1].DialOnly) && !slices.Contains(running, c.Path) {
+		harmful := c.unpinned() && (!c.rdma() || slices.ContainsFunc(running, c.endangers))
+		if (c.lastResort || harmful || c.ends[1].DialOnly) && !slices.Contains(running, c.Path) {
 			continue
 		}
 		if _, known := index[c.Pair]; !known {

@@ -42,7 +42,7 @@ type choice struct {
 func choose(sorted []*candidate) choice {
 	regular := filter(sorted, func(c *candidate) bool { return !c.lastResort })
 	if len(regular) == 0 {
-		return choice{all: sorted[:min(1, len(sorted))]}
+		return choice{all: slices.Clone(sorted[:min(1, len(sorted))])}
 	}
 	chosen := match(filter(regular, func(c *candidate) bool { return c.labeled }))
 	used := slotsOf(chosen)
@@ -50,7 +50,7 @@ func choose(sorted []*candidate) choice {
 		chosen = append(chosen, c)
 		used.add(c)
 	}
-	for _, c := range match(filter(regular, func(c *candidate) bool { return c.cost() == 0 && used.load(c) == 0 })) {
+	for _, c := range match(filter(regular, func(c *candidate) bool { return (c.cost() == 0 || c.chosenSetup) && used.load(c) == 0 })) {
 		take(c)
 	}
 	for _, c := range regular {

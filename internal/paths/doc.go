@@ -9,5 +9,5 @@
 //   - while no rail is up, every candidate is probed continuously;
 //   - while all preferred paths are up, nothing is probed and no timer runs.
 //
-// Owner: one endpoint actor owns a [Manager]. Start reading at manager.go, then choose.go.
+// Owner: one endpoint actor owns a [Manager]. Start reading at manager.go, then choose.go. rdma.go has what differs for RDMA ports.
 package paths

@@ -11,7 +11,7 @@ func (c *candidate) intended(alone bool, all []*candidate) bool {
 	case !c.routed() || !c.ends[1].ip.IsValid() || c.labeled || c.lastResort:
 		return true
 	case c.near: // a NIC that is disabled has lost its routes
-		return c.cost() == 0 || alone && c.down()
+		return c.cost() == 0 || c.rdma() && !c.unroutable() || alone && c.down()
 	case c.cost() > 0:
 		return false
 	case c.ends[0].Kind != "tcp": // routes do not show what a fabric connects, but a shared subnet elsewhere suggests separate ones

@@ -123,7 +123,7 @@ func (h *Host) markRoutedOverDrained() {
 		a := &h.Addresses[i]
 		for pair, r := range h.Routes {
 			_, named := h.roleOf(r.Egress)
-			if pair.Local == a.Bound && (!named && h.Links[r.Egress].Drained || r.Multipath && h.Links[a.NIC].Drained ||
+			if pair.Local == a.Bound && !a.IsRDMA() && (!named && h.Links[r.Egress].Drained || r.Multipath && h.Links[a.NIC].Drained ||
 				r.Hops != "" && slices.ContainsFunc(r.Exits(), func(hop string) bool { return h.Links[hop].Drained })) {
 				a.Drained = true
 			}
@@ -163,7 +163,7 @@ func (s side) dependsOn(peer side, matches func(Address) bool) bool {
 	if own || s.Down || s.Away { // the detour around a dead NIC is no dependency
 		return own
 	}
-	return slices.ContainsFunc(slices.Concat(s.egress(), s.ingress(peer)), func(name string) bool { return s.passes(name, matches) })
+	return slices.ContainsFunc(slices.Concat(s.carriers(peer)), func(name string) bool { return s.passes(name, matches) })
 }
 
 // passes reports whether an interface, or one under it, matches.
@@ -180,8 +180,9 @@ func (t *Topology) ForcedInterfaces() (list []string) {
 		return nil
 	}
 	for _, c := range t.dataCandidates(nil) {
-		if l, _ := t.sides(c.Path); (c.near || c.cost() == 0 || l.Links[l.NIC].Routed) && t.Policy(c.Path).Forced {
-			list = append(list, l.egress()...)
+		if l, r := t.sides(c.Path); (c.near || c.cost() == 0 || l.Links[l.NIC].Routed) && t.Policy(c.Path).Forced {
+			out, _ := l.carriers(r)
+			list = append(list, out...)
 		}
 	}
 	return sorted(list)

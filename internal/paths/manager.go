@@ -27,6 +27,8 @@ const (
 type Rail struct {
 	Path
 	State State
+	// Held means that an RDMA rail does not redial until its path has been probed.
+	Held bool
 }
 
 // ErrNICGone is the reason to end the rails in Plan.Gone. Users know it as endpoint.ErrDeviceGone.
@@ -51,6 +53,9 @@ const (
 
 // Manager keeps what dials have shown about the paths to one peer. The zero value is ready to use.
 type Manager struct {
+	// ProbesRDMA says that a probe of RDMA ports tests a queue pair. Otherwise only a rail can show whether they connect.
+	ProbesRDMA bool
+
 	records map[Path]*record
 	// outage is set while no rail is up.
 	outage      bool
@@ -69,6 +74,8 @@ type record struct {
 	probed, since time.Duration
 	// probing is set while a probe is in flight, and stale if its result is to be ignored.
 	probing, stale bool
+	// heldSince is when a rail on the path was first held, or 0 if one has worked since.
+	heldSince time.Duration
 }
 
 // round is one call of Plan.
@@ -77,6 +84,7 @@ type round struct {
 	Plan
 	now                time.Duration
 	all                []*candidate
+	setups             setups
 	preferred, working choice
 }
 
@@ -91,11 +99,12 @@ func (m *Manager) Plan(now time.Duration, t *Topology, rails []Rail) Plan {
 		}
 	}
 	r.observe()
+	r.setups = setupsOf(r.all)
 	r.preferred = choose(r.all)
+	usable := r.chooseSetups(filter(r.all, r.usable))
 	for _, c := range r.preferred.all {
 		c.preferred = true
 	}
-	usable := filter(r.all, r.usable)
 	slices.SortStableFunc(usable, func(a, b *candidate) int { return cmp.Or(compareClass(a, b), first(a.rail != nil, b.rail != nil)) })
 	r.working = choose(usable)
 	r.reconcile(slices.Concat(r.working.all, r.waiting()), len(rails)-len(r.Gone))
@@ -120,6 +129,11 @@ func (r *round) observe() {
 		}
 		rec.up, outage, records[c.Path] = c.up(), outage && !c.up(), rec
 		rec.everUp = rec.everUp || rec.up
+		if c.held() {
+			rec.heldSince = cmp.Or(rec.heldSince, r.now)
+		} else if c.up() {
+			rec.heldSince = 0
+		}
 	}
 	r.records, r.everUp = records, r.everUp || !outage
 	if lost || outage != r.outage {
@@ -166,6 +180,8 @@ func (r *round) usable(c *candidate) bool {
 	switch {
 	case rec == nil:
 		return false
+	case c.held():
+		return c.up()
 	case c.rail != nil:
 		// A first attempt ends by its own timeouts. One that is merely slow, as on a starved host, must not set off probes of all other
 		// pairs, which would slow it further.

@@ -20,6 +20,8 @@ type Policy struct {
 	// Forbidden means that an end is routed over a NIC that must carry no data, and ForbiddenHere that this end is.
 	Forbidden, ForbiddenHere bool
 	Connections              int
+	// RDMA means that the path joins RDMA ports, so that a handshake does not show that it works.
+	RDMA bool
 }
 
 // Carries reports whether the path may carry data at all.
@@ -33,13 +35,14 @@ func (t *Topology) Policy(p Path) Policy {
 		Role: max(l.role(), r.role()), Drained: l.dependsOn(r, drained) || r.dependsOn(l, drained),
 		Forced:    l.dependsOn(r, func(a Address) bool { return a.Forced }),
 		Forbidden: l.forbidden() || r.forbidden(), ForbiddenHere: l.forbidden(), Connections: max(1, l.Connections, r.Connections),
+		RDMA: l.IsRDMA(),
 	}
 }
 
 func (s side) forbidden() bool { return !s.pinned && s.route.Forbidden }
 
 func (s side) role() Role {
-	if egress, _ := s.roleOf(s.route.Egress); !s.pinned && egress == Standby {
+	if egress, _ := s.roleOf(s.route.Egress); !s.pinned && !s.IsRDMA() && egress == Standby {
 		return max(s.Role, Standby)
 	}
 	return s.Role

@@ -17,6 +17,8 @@ const (
 	// Refused means that the host answered, but nothing listens.
 	Refused
 	Failed
+	// Blocked means that the peer answered the setup of an RDMA connection, but no RDMA packet passed.
+	Blocked
 )
 
 const (
@@ -70,8 +72,11 @@ func (r *round) probe() {
 		helps = r.improvement()
 	}
 	due := filter(r.all, func(c *candidate) bool {
-		return c.routed() && !c.ends[0].Away && !c.forbidden() && !c.drained() &&
-			(c.rail == nil || c.rail.State != Abandoned) && helps(c) && r.due(r.record(c.Path))
+		if c.held() {
+			return r.due(r.record(c.Path), maxHeldRetry)
+		}
+		return c.routed() && !c.ends[0].Away && !c.forbidden() && !c.drained() && !r.testedElsewhere(c) &&
+			(c.rail == nil || c.rail.State != Abandoned) && helps(c) && r.due(r.record(c.Path), maxRetry)
 	})
 	if len(due) == 0 || r.probes.inFlight >= maxProbes || r.before(r.probes.next) {
 		return
@@ -85,7 +90,7 @@ func (r *round) probe() {
 	r.before(r.probes.next)
 }
 
-func (r *round) due(rec *record) bool {
+func (r *round) due(rec *record, longest time.Duration) bool {
 	switch {
 	case rec.probing:
 		return false
@@ -94,7 +99,8 @@ func (r *round) due(rec *record) bool {
 	case r.outage:
 		return !r.before(rec.probed + minRetry)
 	}
-	return !r.before(rec.probed + min(max((rec.probed-rec.since)/4, minRetry), maxRetry))
+	since := cmp.Or(rec.heldSince, rec.since) // probes that pass are no news while the rails after them fail
+	return !r.before(rec.probed + min(max((rec.probed-since)/4, minRetry), longest))
 }
 
 // helpsInOutage is true of nearly every path. What the peer last said about its carriers and addresses may be out of date by now.
@@ -114,7 +120,7 @@ func (r *round) improvement() func(*candidate) bool {
 	for _, c := range slices.Concat(r.working.all, abandoned) {
 		cost[c.Pair] = c.cost()
 		for _, e := range c.ends {
-			if !c.lastResort && (!e.stray || c.preferred || e.route.Pinnable) {
+			if !c.lastResort && (!e.stray || c.rdma() || c.preferred || e.route.Pinnable) {
 				served[e.slot]++
 			}
 		}
@@ -129,24 +135,30 @@ func (r *round) improvement() func(*candidate) bool {
 	})
 	ideal := slotsOf(filter(r.working.all, func(c *candidate) bool { return c.preferred }))
 	lacking := slices.ContainsFunc(r.preferred.all, func(c *candidate) bool { return !r.usable(c) })
+	needy := func(e end) bool { return served[e.slot] == 0 || short && paired[e.slot] == 0 }
 	return func(c *candidate) bool {
 		have, twin := cost[c.Pair]
+		apart := !c.near && near.load(c) > 0 // subnets suggest separate fabrics, whatever IP can route
 		switch {
 		case full || c.rail != nil || c.away() || c.down() || c.unroutable():
 			return false
 		case c.lastResort:
 			return lacking && c.ends[1].Unlisted && !c.ends[0].stray && !c.ends[0].spare
+		case c.rdma():
+			preferred := slices.ContainsFunc(r.setups[c.Pair], func(other *candidate) bool { return other.preferred })
+			helps := displaced && ideal.load(c) == 0 || slices.ContainsFunc(c.ends[:], needy)
+			return !twin && (preferred || helps && (!apart || r.mayCrossSubnets(c))) && r.setupIsDue(c)
 		case c.preferred:
 			return true
 		case c.ends[0].stray:
 			return false
 		case twin:
 			return c.cost() < have
-		case c.ends[0].Kind != "tcp" && !c.near && near.load(c) > 0: // subnets suggest separate fabrics, whatever IP can route
+		case c.ends[0].Kind != "tcp" && apart:
 			return false
 		case displaced && c.cost() == 0 && ideal.load(c) == 0:
 			return true
 		}
-		return slices.ContainsFunc(c.ends[:], func(e end) bool { return !e.stray && (served[e.slot] == 0 || short && paired[e.slot] == 0) })
+		return slices.ContainsFunc(c.ends[:], func(e end) bool { return !e.stray && needy(e) })
 	}
 }

@@ -60,6 +60,8 @@ type Route struct {
 	Multipath, Unreachable bool
 	// Pinnable means that the address's own NIC has an equally specific route, which a socket bound to that NIC would use.
 	Pinnable bool
+	// Filtered means that rp_filter drops the replies that arrive on an RDMA port's own NIC. It is not reported to peers.
+	Filtered bool
 	// Forbidden means that Egress must carry no data. Allowed means that it may although it has none of the node's addresses, and is not
 	// reported to peers.
 	Forbidden, Allowed bool

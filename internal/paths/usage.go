@@ -46,8 +46,16 @@ func (t *Topology) Uses(p Path) (local, remote Use) {
 	return l.use(r), r.use(l)
 }
 
+// carriers returns the interfaces that this end's data may leave and arrive on. RDMA packets keep to their port, whatever the routes say.
+func (s side) carriers(peer side) (out, in []string) {
+	if s.IsRDMA() {
+		return []string{s.Interface()}, []string{s.Interface()}
+	}
+	return s.egress(), s.ingress(peer)
+}
+
 func (s side) use(peer side) Use {
-	out, in := s.egress(), s.ingress(peer)
+	out, in := s.carriers(peer)
 	u := Use{Egress: s.ports(out), Ingress: s.ports(in)}
 	for _, name := range slices.Concat(out, in) {
 		link := s.linkOf(name)

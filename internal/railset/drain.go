@@ -104,7 +104,7 @@ func (s *state) owesConfirmation() bool {
 func (s *state) judgeRemaining() (v verdict) {
 	for _, r := range s.rails.list {
 		switch lane := s.view.lane(r.ID); {
-		case !lane.up || useOf(r.policy) >= session.Draining:
+		case !lane.works() || useOf(r.policy) >= session.Draining:
 		case lane.degraded:
 			v.degraded = !v.proving
 		case lane.proving:
@@ -152,7 +152,7 @@ func (s *state) drainProgress(matches, unavailable func(paths.Address) bool, str
 		switch lane, path := s.view.lane(r.ID), s.advertisedPath(r.Path); {
 		case !t.DependsOn(path, matches):
 			heard = heard || lane.up && (lane.carries || r.MayCarry())
-			if lane.up && !lane.probation && useOf(r.policy) < session.Draining && !t.DependsOn(path, unavailable) &&
+			if lane.works() && !lane.probation && useOf(r.policy) < session.Draining && !t.DependsOn(path, unavailable) &&
 				(!strict || !lane.degraded) {
 				elsewhere, proven = true, proven || !strict || !lane.proving
 			}

@@ -123,6 +123,9 @@ func (e RailBroke) apply(s *Set) {
 	}
 	if r := s.rails.find(e.Rail); r != nil {
 		r.history.broke(&failure, e.Carried && !planned)
+		if r.policy.RDMA {
+			r.proof.broke(e.Broke)
+		}
 	}
 	s.reconcile()
 }

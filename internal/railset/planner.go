@@ -57,6 +57,7 @@ func (s *Set) plan() {
 		return
 	}
 	rails := s.pathStates()
+	s.planner.manager.ProbesRDMA = s.view.has(feature.RDMAProbes)
 	plan, isNew := s.planner.plan(s.now, t, rails)
 	if !isNew {
 		return
@@ -89,8 +90,9 @@ func (s *Set) pathStates() (list []paths.Rail) {
 		}
 		if i := slices.IndexFunc(list, func(sibling paths.Rail) bool { return sibling.Path == r.Path }); i >= 0 {
 			list[i].State = paths.Merge(list[i].State, s.pathState(r))
+			list[i].Held = list[i].Held || r.Hold() != nil
 		} else {
-			list = append(list, paths.Rail{Path: r.Path, State: s.pathState(r)})
+			list = append(list, paths.Rail{Path: r.Path, State: s.pathState(r), Held: r.Hold() != nil})
 		}
 	}
 	return list
@@ -100,11 +102,11 @@ func (s *Set) pathState(r *Rail) paths.State {
 	switch lane := s.view.lane(r.ID); {
 	case r.history.givenUp || r.outOfService():
 		return paths.Abandoned
-	case lane.up:
+	case lane.works():
 		return paths.Up
 	case lane.suspect:
 		return paths.Suspect
-	case !r.history.failed && !r.history.everUp:
+	case !r.history.failed && (!r.history.everUp || lane.connected && lane.unproven):
 		return paths.Dialing
 	}
 	return paths.Down
@@ -158,7 +160,11 @@ func (e Probed) apply(s *Set) {
 		s.resurvey()
 	}
 	for _, r := range s.rails.list {
-		if r.Path == e.Path && e.Result == paths.Reached && s.view.unheard() { // it need not wait for its backoff
+		if r.Path != e.Path {
+			continue
+		}
+		r.proof.probed(e.Result)
+		if e.Result == paths.Reached && s.view.unheard() { // it need not wait for its backoff
 			s.emit(Tell{r.ID, &rail.DialBeside{}})
 		}
 	}

@@ -30,6 +30,7 @@ type Rail struct {
 	besideAfter time.Duration
 	redial      redial
 	history     history
+	proof       proof
 }
 
 // history is what has happened to a rail.

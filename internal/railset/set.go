@@ -41,7 +41,11 @@ func New(now time.Duration, cfg Config) *Set {
 func (s *Set) Step(now time.Duration, view View, event Event) []Action {
 	s.now, s.view, s.actions = now, view, nil
 	s.surveys.beginStep()
+	proven := s.observeProofs()
 	event.apply(s)
+	if proven { // this view has taken the place of the one that LanesChanged would have brought
+		s.reconcile()
+	}
 	s.steer() // any event may be the first to show a lane change that a rail waits for
 	s.watching = s.waitsForLanes()
 	return s.actions

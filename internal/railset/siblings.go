@@ -72,7 +72,7 @@ func (s *Set) addSiblings() {
 	var start []paths.Path
 	limited := false
 	for _, group := range groups {
-		if r := group[0]; s.view.opener && !r.outOfService() && slices.ContainsFunc(group, s.isUp) {
+		if r := group[0]; s.view.opener && slices.ContainsFunc(group, s.inService) {
 			more := max(0, min(min(r.policy.Connections, share)-len(group), available-len(start)))
 			start = append(start, slices.Repeat([]paths.Path{r.Path}, more)...)
 			limited = limited || len(group)+more < r.policy.Connections

@@ -87,12 +87,12 @@ func (s *state) Topology() *paths.Topology {
 // PathsUp returns the paths that have a rail that is up.
 func (s *state) PathsUp() []paths.Path { return s.pathsOf(s.isUp) }
 
-// IndependentPaths returns how many of the rails that are up and in service share no NIC with each other.
+// IndependentPaths returns how many of the rails that work and are in service share no NIC with each other.
 func (s *state) IndependentPaths() int { return s.Topology().Independent(s.pathsOf(s.inService)) }
 
 func (s *state) isUp(r *Rail) bool { return s.view.lane(r.ID).up }
 
-func (s *state) inService(r *Rail) bool { return s.isUp(r) && !r.outOfService() }
+func (s *state) inService(r *Rail) bool { return s.view.lane(r.ID).works() && !r.outOfService() }
 
 // live reports whether a handshake has succeeded and the endpoint still takes work.
 func (s *state) live() bool { return s.opening.agreed && s.view.open }
@@ -124,7 +124,7 @@ func (s *state) Status(now time.Duration, sess *session.Session) (list []rail.St
 		l := sess.Lane(r.ID)
 		st := rail.Status{
 			ID: r.ID, Peer: s.cfg.Peer, Local: r.Local, Remote: r.Remote, Kind: r.kind,
-			State: stateOf(now, l).public(), Reason: r.history.reason, Since: now - r.history.since, Restarts: r.history.restarts,
+			State: r.stateOf(now, l).public(), Reason: r.history.reason, Since: now - r.history.since, Restarts: r.history.restarts,
 			Rate: l.Rate, RoundTrip: l.RoundTrip, BytesOut: l.BytesOut, BytesIn: l.BytesIn,
 			Role: rail.Role(r.policy.Role), Drained: r.policy.Drained, OutOfService: r.outOfService(),
 		}

@@ -69,7 +69,7 @@ func (s *state) exclusion(p paths.Policy) error {
 func (s *state) bestUse() session.Use {
 	best := session.Unused
 	for _, r := range s.rails.list {
-		if lane := s.view.lane(r.ID); lane.up && lane.carries {
+		if lane := s.view.lane(r.ID); lane.works() && lane.carries {
 			best = min(best, lane.use)
 		}
 	}
@@ -187,7 +187,8 @@ func (s *Set) waitsForLanes() bool {
 	return s.view.overtaken || s.owesConfirmation() || s.draining() || slices.ContainsFunc(s.rails.list, func(r *Rail) bool {
 		// Without the feature, an idle rail is disconnected as soon as a better one carries data.
 		mayBeParked := useOf(r.policy) != session.Active && !s.view.has(feature.Roles)
-		return s.redialing(r) || mayBeParked && s.view.lane(r.ID).connected
+		lane := s.view.lane(r.ID)
+		return s.redialing(r) || (mayBeParked || lane.unproven) && lane.connected
 	})
 }
 

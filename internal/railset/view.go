@@ -6,6 +6,7 @@ import (
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
 	"railyard/internal/sched"
+	"railyard/internal/sessionapi"
 	"railyard/wire"
 )
 
@@ -38,6 +39,7 @@ type laneState struct {
 	// A connected lane is up if it takes work, and suspect if it has fallen silent.
 	connected, up, suspect bool
 	probation              bool
+	unproven               bool // see proof
 	use                    session.Use
 	// carries says that the scheduler sends application data on the lane.
 	carries bool
@@ -48,13 +50,17 @@ type laneState struct {
 	degraded, proving bool
 }
 
-func stateOf(now time.Duration, l *session.Lane) laneState {
+// works reports whether the lane is up, and packets are known to pass.
+func (l laneState) works() bool { return l.up && !l.unproven }
+
+func (r *Rail) stateOf(now time.Duration, l *session.Lane) laneState {
 	st := laneState{up: l.Up(), probation: l.OnProbation(now), use: l.Use(), carries: l.Carries()}
 	q := l.Quality()
 	st.degraded, st.proving = q.Doubtful, q.Proving
 	st.vacant = st.use >= session.Draining && !st.carries && l.Idle()
 	if g := l.Current(); g != nil {
 		st.generation, st.connected, st.suspect = g.ID, !g.Fenced(), g.Suspect()
+		st.unproven = r.policy.RDMA && !sessionapi.Answered(g)
 	}
 	return st
 }
@@ -67,7 +73,7 @@ func (s *state) Observe(now time.Duration, sess *session.Session, closing bool) 
 	for _, r := range s.rails.list {
 		l := sess.Lane(r.ID)
 		*v.at(r.ID) = lane{
-			laneState: stateOf(now, l), saturated: l.Saturated(), rate: l.Rate, bytesOut: l.BytesOut, shortfall: l.Quality().Shortfall,
+			laneState: r.stateOf(now, l), saturated: l.Saturated(), rate: l.Rate, bytesOut: l.BytesOut, shortfall: l.Quality().Shortfall,
 		}
 	}
 	return v
@@ -83,7 +89,7 @@ func (s *state) Outdated(now time.Duration, sess *session.Session) bool {
 		return s.watching
 	}
 	for _, r := range s.rails.list {
-		if stateOf(now, sess.Lane(r.ID)) != s.view.lane(r.ID).laneState {
+		if r.stateOf(now, sess.Lane(r.ID)) != s.view.lane(r.ID).laneState {
 			return true
 		}
 	}

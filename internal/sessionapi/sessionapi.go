@@ -57,3 +57,6 @@ type Op interface{ Unused() bool }
 
 // MarkBackground applies rma.Background to an operation that has yet to start. Package session sets it, as it does Of.
 var MarkBackground func(Op)
+
+// Answered reports whether the peer has replied to a ping on a generation. Package session sets it.
+var Answered func(Generation) bool

@@ -29,6 +29,45 @@ type Prober interface {
 // ErrMTU is wrapped by the error of a probe in which only the small packets have passed.
 var ErrMTU = errors.New("small RDMA packets pass and full-size ones do not")
 
+// ErrNoRoute and ErrNoPackets are wrapped by the error of a probe in which no packet has passed, although both ports work.
+var (
+	ErrNoRoute   = errors.New("cannot connect the queue pairs")
+	ErrNoPackets = errors.New("TCP connects, but no RDMA packet passes")
+)
+
+// Unconnected reports whether the error of a probe says that the fabric does not connect the two ports.
+func Unconnected(err error) bool { return errors.Is(err, ErrNoRoute) || errors.Is(err, ErrNoPackets) }
+
+// SurplusPair takes the place of such an error in the report of a check, if that is no fault.
+const SurplusPair = "RDMA does not connect these two ports, and does not need to"
+
+// Rank orders the addresses of a port. One that more peers can reach is higher.
+type Rank int
+
+// The ranks. Every RoCE port has a link-local IPv6 address, but one in 169.254.0.0/16 has been assigned to it.
+const (
+	NoAddress Rank = iota
+	LinkLocalIPv6
+	LinkLocalIPv4
+	RoutableIPv6
+	RoutableIPv4
+)
+
+// RankOf returns the rank of an address.
+func RankOf(ip netip.Addr) Rank {
+	switch ip = ip.Unmap(); {
+	case !ip.IsValid():
+		return NoAddress
+	case ip.IsLinkLocalUnicast() && ip.Is6():
+		return LinkLocalIPv6
+	case ip.IsLinkLocalUnicast():
+		return LinkLocalIPv4
+	case ip.Is6():
+		return RoutableIPv6
+	}
+	return RoutableIPv4
+}
+
 var (
 	// PortsOf returns nil unless the transport is a *verbs.Kind.
 	PortsOf = func(rail.Kind) Ports { return nil }

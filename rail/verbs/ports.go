@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"railyard/internal/verbsapi"
 )
 
 // sysfs is where the kernel describes its RDMA devices.
@@ -161,7 +163,7 @@ func (p *Port) readAddress(dir string) {
 		if !c.selectIndex(dir, i) || p.Ethernet && gidType(dir, i) != roceV2 {
 			continue
 		}
-		if c.GID.rank() == mappedIPv4 && c.hasLocalGID() { // none is better, and each connection searches a table of hundreds
+		if c.GID.rank() == verbsapi.RoutableIPv4 && c.hasLocalGID() { // none is better, and each connection searches a table of hundreds
 			*p = c
 			return
 		}
@@ -191,21 +193,7 @@ func (p Port) hasLocalGID() bool {
 	return true
 }
 
-// mappedIPv4 is the highest rank.
-const mappedIPv4 = 3
-
-// rank is higher for an address that more peers can reach; 0: none.
-func (g GID) rank() int {
-	switch {
-	case g == GID{}:
-		return 0
-	case g[0] == 0xfe && g[1]&0xc0 == 0x80:
-		return 1
-	case [12]byte(g[:12]) == [12]byte{10: 0xff, 11: 0xff}:
-		return mappedIPv4
-	}
-	return 2
-}
+func (g GID) rank() verbsapi.Rank { return verbsapi.RankOf(netip.AddrFrom16(g)) }
 
 func parseGID(text string) (GID, bool) {
 	raw, err := hex.DecodeString(strings.ReplaceAll(text, ":", ""))

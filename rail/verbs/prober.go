@@ -15,8 +15,8 @@ import (
 	"railyard/rail"
 )
 
-// This file tests a path for `railyard check`. The dialer sends a request byte on the TCP connection. Both ends then take the same steps,
-// and exchange the result of each, so that the dialer learns why either has failed.
+// This file tests a path for the path manager and for `railyard check`. The dialer sends a request byte on the TCP connection. Both ends
+// then take the same steps, and exchange the result of each, so that the dialer learns why either has failed.
 
 func init() {
 	verbsapi.ProberOf = func(conn rail.Conn) verbsapi.Prober {
@@ -106,11 +106,11 @@ func (p *prober) steps(pinBuffers bool) error {
 		return err
 	}
 	if err := p.agree(p.queue.Connect(peer)); err != nil {
-		return fmt.Errorf("cannot connect the queue pairs (each port needs a route of its own to the other): %w", err)
+		return fmt.Errorf("%w (each port needs a route of its own to the other): %w", verbsapi.ErrNoRoute, err)
 	}
 	err = p.agree(p.send(1))
 	if errors.Is(err, errPacketLost) {
-		return fmt.Errorf("TCP connects, but no RDMA packet passes: %s", p.adviceOnLoss())
+		return fmt.Errorf("%w: %s", verbsapi.ErrNoPackets, p.adviceOnLoss())
 	}
 	if err != nil {
 		return err

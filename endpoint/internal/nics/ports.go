@@ -1,6 +1,7 @@
 package nics
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"time"
@@ -24,6 +25,8 @@ type port struct {
 	tables  verbsapi.Ports
 	// home is the first address of the highest rank that the port has had. It becomes the main one again whenever it returns.
 	home netip.Addr
+	// inherited is the latest address that has come from another port, with the TCP port that peers know for it.
+	inherited netip.AddrPort
 }
 
 func portsOf(cfg Config) (list []*port) {
@@ -40,6 +43,30 @@ func (t *Tracker) awaitGIDs() {
 	if len(t.ports) > 0 {
 		t.gidsSettleAt.Store(int64(t.cfg.Now() + gidDelay))
 	}
+}
+
+func (p *port) has(ip netip.Addr) bool { return p.tables.Has(p.binding, ip) }
+
+// releaseMoved closes the devices whose address has moved to another of the node's ports, which may need the same TCP port. The address
+// need not have changed its NIC: that of a bond belongs to the port of the active member.
+func (t *Tracker) releaseMoved() (events []rail.Event) {
+	for _, d := range slices.Clone(t.devices) {
+		if d.want.port == nil || d.want.port.has(d.ip()) {
+			continue
+		}
+		i := slices.IndexFunc(t.ports, func(p *port) bool { return p.has(d.ip()) })
+		if i < 0 {
+			continue
+		}
+		t.ports[i].inherited = netip.AddrPortFrom(d.ip(), paths.PortOf(d.bound.Address))
+		t.mu.Lock()
+		d.close()
+		t.devices = slices.DeleteFunc(t.devices, func(other *device) bool { return other == d })
+		t.mu.Unlock()
+		events = append(events, rail.Event{Kind: rail.DeviceGone, Local: d.bound.Address,
+			Cause: fmt.Errorf("%w: its address has moved to %s", paths.ErrNICGone, t.ports[i].binding)})
+	}
+	return events
 }
 
 // followPorts replaces each verbs binding of a selection by the addresses of its port. It reports whether the ports have to be
@@ -60,8 +87,11 @@ func (t *Tracker) followPorts(s *selection) (waiting bool) {
 func (p *port) wants(s *selection, own []*device) (list []*want) {
 	var present []netip.Addr
 	for _, d := range own {
-		// A NIC that is down has no GIDs, but keeps its IPv4 addresses.
-		if s.has(d.lastSeenOn.Card, d.ip()) || p.tables.Has(p.binding, d.ip()) {
+		listed := p.has(d.ip())
+		if listed || d.portNIC == "" {
+			d.portNIC = d.lastSeenOn.Card
+		}
+		if listed || s.has(d.portNIC, d.ip()) { // a NIC that is down has no GIDs, but keeps its IPv4 addresses
 			present = append(present, d.ip())
 		}
 	}
@@ -70,11 +100,15 @@ func (p *port) wants(s *selection, own []*device) (list []*want) {
 		return []*want{{Binding: p.binding, port: p}} // Listen says what the port lacks
 	}
 	// A link-local address would reach none of the peers of a routable one that is only missing for a moment.
-	if rank(main) == linkLocal && slices.ContainsFunc(own, func(d *device) bool { return rank(d.ip()) > linkLocal }) {
+	better := func(d *device) bool { return verbsapi.RankOf(d.ip()) > verbsapi.RankOf(main) }
+	if main.IsLinkLocalUnicast() && slices.ContainsFunc(own, better) {
 		main = netip.Addr{}
 	}
 	if main.IsValid() && !slices.Contains(present, main) {
 		list = append(list, &want{Binding: p.binding.At(p.binding.Name, main), port: p})
+	}
+	if ip := p.inherited.Addr(); ip.IsValid() && ip != main && !slices.Contains(present, ip) && p.acceptsSpare(ip) {
+		list = append(list, &want{Binding: p.binding.At(p.binding.Name, ip), port: p, spare: true})
 	}
 	for _, d := range own {
 		if d.ip() == main || slices.Contains(present, d.ip()) && p.binding.Advertise == "" {
@@ -84,44 +118,28 @@ func (p *port) wants(s *selection, own []*device) (list []*want) {
 	return list
 }
 
+func (p *port) acceptsSpare(ip netip.Addr) bool {
+	return p.binding.Advertise == "" && p.binding.Fabric.GID == "" && p.has(ip)
+}
+
 // choose returns the main address, given those in use that the port still has. An address in use gives way only to one of a higher rank.
 // The order of the GID table says nothing, because the kernel reuses free entries: a rail must not move to a new VLAN that has got one.
 func (p *port) choose(present []netip.Addr) (main netip.Addr) {
-	if slices.Contains(present, p.home) || p.home.IsValid() && p.tables.Has(p.binding, p.home) {
+	if slices.Contains(present, p.home) || p.home.IsValid() && p.has(p.home) {
 		main = p.home
 	}
-	if rank(main) == routableIPv4 || main.IsValid() && p.binding.Fabric.GID != "" {
+	if verbsapi.RankOf(main) == verbsapi.RoutableIPv4 || main.IsValid() && p.binding.Fabric.GID != "" {
 		return main
 	}
 	for _, ip := range append(slices.Clone(present), p.tables.Default(p.binding)) {
-		if rank(ip) > rank(main) {
+		if verbsapi.RankOf(ip) > verbsapi.RankOf(main) {
 			main = ip
 		}
 	}
-	if rank(main) > rank(p.home) {
+	if verbsapi.RankOf(main) > verbsapi.RankOf(p.home) {
 		p.home = main
 	}
 	return main
-}
-
-// The ranks of addresses. One that more peers can reach is higher.
-const (
-	noAddress = iota
-	linkLocal
-	routableIPv6
-	routableIPv4
-)
-
-func rank(ip netip.Addr) int {
-	switch {
-	case !ip.IsValid():
-		return noAddress
-	case ip.IsLinkLocalUnicast():
-		return linkLocal
-	case ip.Is6():
-		return routableIPv6
-	}
-	return routableIPv4
 }
 
 func (d *device) ip() netip.Addr { return paths.IP(d.bound.Address) }

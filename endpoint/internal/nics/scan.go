@@ -82,6 +82,7 @@ func (t *Tracker) scan() {
 	}
 	s := selectAddresses(t.cfg.Bindings, host, t.name, t.Snapshot().selection.numbered)
 	t.addAdopted(s)
+	moved := t.releaseMoved()
 	pollPorts := t.followPorts(s)
 	states := make([]*presence, len(t.devices))
 	for i, d := range t.devices {
@@ -89,7 +90,7 @@ func (t *Tracker) scan() {
 	}
 	diff := compare(t.cfg.Now(), t.cfg.RemoveAfter, states, hostView{wanted: s.bindings(), lacks: host.Lacks})
 	events, returned := t.apply(diff)
-	devicesChanged, next := len(diff.expired) > 0, diff.nextExpiry
+	devicesChanged, next := len(moved)+len(diff.expired) > 0, diff.nextExpiry
 	if pollPorts && (next == 0 || next > retryDelay) {
 		next = retryDelay
 	}
@@ -110,7 +111,7 @@ func (t *Tracker) scan() {
 	t.publish(s, serial, unbound)
 	t.bypassDeadRoutes()
 	t.watchRoutes()
-	t.announceChanges(before, events)
+	t.announceChanges(before, slices.Concat(moved, events))
 	if t.routesChanged.Swap(false) || !t.Snapshot().equivalent(before) {
 		t.destinations.clear()
 		t.cfg.Changed(returned)

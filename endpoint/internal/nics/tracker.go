@@ -88,6 +88,7 @@ type device struct {
 	advertised *wire.Device
 	listener   rail.Listener
 	lastSeenOn rail.LocalAddress
+	portNIC    string // the NIC that had the address when its RDMA port last listed it
 	// These are guarded by Tracker.mu. tied has a listener for each NIC that carries a shared address by itself.
 	pinned *pinnedListener
 	bypass *pinnedListener // see bypassDeadRoutes
@@ -233,6 +234,9 @@ func (t *Tracker) listen(host rail.Host, w *want) (*device, error) {
 	ctx, b := t.catchAll.share(t.ctx, w)
 	if len(t.name) > 0 && sameBinding(t.name[0], w.Binding) && paths.PortOf(b.Address) == 0 { // the node's name has returned
 		b.Address = withPort(b.Address, t.namePort)
+	}
+	if p := w.port; p != nil && w.ip().IsValid() && p.inherited.Addr() == w.ip() && paths.PortOf(b.Address) == 0 {
+		b.Address = p.inherited.String()
 	}
 	l, err := t.cfg.Kinds[b.Kind].Listen(ctx, b)
 	if err != nil {

@@ -14,6 +14,8 @@ __attribute__((constructor)) static void start(void)
 {
 	for (int i = 0; i < DEVICES; i++) {
 		sprintf(devices[i].ibv.name, "fake%d", i);
+		devices[i].number = i;
+		devices[i].max_mr_size = -1;
 		devices[i].max_inline = 188;
 		devices[i].scatter_bytes = 32;
 		devices[i].window_tags = 256;
@@ -194,7 +196,7 @@ int ibv_close_device(struct ibv_context *context)
 int ibv_query_device(struct ibv_context *c, struct ibv_device_attr *attr)
 {
 	*attr = (struct ibv_device_attr){.device_cap_flags = IBV_DEVICE_MEM_WINDOW | IBV_DEVICE_MEM_WINDOW_TYPE_2B,
-					 .max_qp_rd_atom = 16, .max_qp_init_rd_atom = 16};
+					 .max_mr_size = device_of(c)->max_mr_size, .max_qp_rd_atom = 16, .max_qp_init_rd_atom = 16};
 	return firmware(device_of(c), CALL_query_device);
 }
 

@@ -44,10 +44,12 @@ enum {
 	X(keeps_windows)   /* another such defect: a window stays open after it is freed */ \
 	X(nic_hung)        /* no packet is processed, and the data that was on its way to memory lands afterwards */ \
 	X(unplugged)       /* packets are lost */ \
+	X(cut_off_from)    /* bit N: packets to and from device N are lost */ \
 	X(longest_send)    /* if set, longer sends to the device are lost, as behind a switch with a small MTU */ \
 	X(removed)         /* a fatal event is raised, requests never complete, and calls that destroy nothing fail with EIO */ \
 	X(jitter_us)       /* the most that a control call takes in addition, at random */ \
 	X(packet_us)       /* the time that a packet of an RDMA write or read takes */ \
+	X(max_mr_size)     /* ibv_reg_mr refuses more */ \
 	X(max_inline)      /* ibv_create_qp refuses more */ \
 	X(scatter_bytes)   /* the longest read that is delivered inside its completion */ \
 	X(bind_errno)      /* posting a bind fails with it */ \
@@ -82,6 +84,7 @@ struct free_keys {
 
 struct device {
 	struct ibv_device ibv;
+	int number;
 #define VALUE_FIELD(name) long name;
 	VALUES(VALUE_FIELD)
 	struct {

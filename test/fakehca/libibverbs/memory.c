@@ -82,6 +82,8 @@ struct ibv_mr *ibv_reg_mr_iova2(struct ibv_pd *pd, void *memory, size_t length, 
 	bool writes = access & IBV_ACCESS_LOCAL_WRITE;
 	if (iova % PAGE != start % PAGE || (access & IBV_ACCESS_REMOTE_WRITE && !writes))
 		return fail(EINVAL);
+	if (length > (size_t)d->max_mr_size)
+		return fail(EINVAL);
 	// Only the first page is touched, so that tests can register more than the machine has.
 	if (writes && madvise((void *)(start - start % PAGE), PAGE, MADV_POPULATE_WRITE))
 		return fail(EFAULT);

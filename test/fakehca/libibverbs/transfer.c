@@ -21,6 +21,8 @@ static struct qp *peer_of(struct qp *qp)
 	bool writes = qp->sends[qp->send_head % MAX_DEPTH].wr.opcode == IBV_WR_RDMA_WRITE;
 	if (peer->ibv.state == IBV_QPS_ERR && !(writes && peer->device->keeps_writing))
 		return NULL;
+	if (qp->device->cut_off_from >> peer->device->number & 1 || peer->device->cut_off_from >> qp->device->number & 1)
+		return NULL;
 	return qp->device->unplugged || peer->device->unplugged ? NULL : peer;
 }
 
