@@ -7,6 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/session"
+	"railyard/internal/iova"
 	"railyard/internal/presence"
 	"railyard/internal/railset"
 	"railyard/internal/sessionapi"
@@ -118,18 +119,20 @@ func (e *Endpoint) registerRegion(f *session.Effect) {
 	l := linkOf(gen)
 	hca, ok := l.conn.(rail.OneSided)
 	if !ok {
-		e.finishRegistration(gen, session.Registration{Region: region, Err: ErrNoCard})
+		e.finishRegistration(gen, session.Registration{Region: region, Err: ErrNoCard}, nil)
 		return
 	}
 	e.m.track(func() {
-		for e.finishRegistration(gen, l.expose(hca, region)) { // repeats if the HCA has reused a key that the peer may still write with
+		for again := true; again; { // repeats if the HCA has reused a key that the peer may still write with
+			r, pieces := l.expose(hca, region)
+			again = e.finishRegistration(gen, r, pieces)
 		}
 	})
 }
 
 // finishRegistration passes the result of a registration to the session. It returns true if the session has rejected the remote key. The
 // registration is then released and its key retired, and the caller must register again.
-func (e *Endpoint) finishRegistration(gen *session.Generation, r session.Registration) (again bool) {
+func (e *Endpoint) finishRegistration(gen *session.Generation, r session.Registration, pieces iova.Pieces) (again bool) {
 	l := linkOf(gen)
 	if r.Err != nil && !errors.Is(r.Err, rma.ErrRevoked) && !errors.Is(r.Err, errJoined) {
 		e.log.Warn("cannot register a region with the HCA; falling back to copying",
@@ -137,6 +140,9 @@ func (e *Endpoint) finishRegistration(gen *session.Generation, r session.Registr
 	}
 	e.locked(func(now time.Duration) {
 		if !e.life.panicked() {
+			if len(pieces) > 1 {
+				sessionapi.SplitKey(gen, r.Region.Key().Region(), pieces)
+			}
 			again = gen.Mapped(now, r)
 		} else if r.Mapping != nil { // the failed session will never ask for its release
 			e.m.track(r.Mapping.Release)

@@ -7,7 +7,9 @@ import (
 
 	"railyard/endpoint/session"
 	"railyard/internal/feature"
+	"railyard/internal/iova"
 	"railyard/internal/mem"
+	"railyard/internal/verbsapi"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -29,18 +31,30 @@ type slowHCA interface {
 }
 
 // expose registers a region for the peer's HCA. It may wait for the device, but only briefly if the peer can be told to ask again.
-func (l *link) expose(nic rail.OneSided, region *rma.Region) session.Registration {
+func (l *link) expose(nic rail.OneSided, region *rma.Region) (_ session.Registration, pieces iova.Pieces) {
 	if region.Bytes() == nil {
-		return session.Registration{Region: region, Err: errJoined}
+		return session.Registration{Region: region, Err: errJoined}, nil
 	}
 	hca, brief := nic.(slowHCA)
 	l.e.inspect(func() { brief = brief && l.e.s.Has(feature.PendingKeys) })
 	if !brief {
-		return l.exposer.register(nic, region)
+		return l.exposer.register(nic, region), nil
 	}
-	e, ready, err := hca.TryExpose(region)
+	var e rail.Exposed
+	var ready bool
+	var err error
+	if splitter := verbsapi.SplitterOf(nic); splitter != nil {
+		e, pieces, ready, err = splitter.TryExpose(region)
+	} else {
+		e, ready, err = hca.TryExpose(region)
+	}
 	return session.Registration{Region: region, Mapping: e.Mapping, Address: e.Address, Key: e.Key, FreshAddress: true, Err: err,
-		Pending: !ready}
+		Pending: !ready}, pieces
+}
+
+// SplitsKeys tells the verbs transport whether it may expose a region in several pieces. A connection that wraps it cannot pass them on.
+func (l *link) SplitsKeys() bool {
+	return verbsapi.SplitterOf(l.conn) != nil && l.e.Has(feature.SplitKeys)
 }
 
 // SessionDone identifies the session to the verbs transport, which keeps registrations for its next connection until it is closed.

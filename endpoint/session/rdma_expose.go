@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"railyard/internal/iova"
+	"railyard/internal/sessionapi"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -42,6 +44,7 @@ type exposure struct {
 	attempts int
 	mapping  *rma.Mapping
 	reply    wire.Mapped
+	pieces   iova.Pieces // nil if one key covers the region
 }
 
 // Registration is the result of registering a region with the HCA.
@@ -57,6 +60,14 @@ type Registration struct {
 	FreshAddress bool
 	// Pending means that the registration is still in progress, and needs the feature "pending-keys". The peer copies, and asks again.
 	Pending bool
+}
+
+func init() {
+	sessionapi.SplitKey = func(g sessionapi.Generation, region uint64, pieces iova.Pieces) {
+		if e := g.(*Generation).exposed.regions[region]; e != nil && e.pending {
+			e.pieces = pieces
+		}
+	}
 }
 
 func newExposedRegions(g *Generation) exposedRegions {
@@ -82,6 +93,7 @@ func (x *exposedRegions) handleRequest(f wire.Map) error {
 		return protocolError("duplicate key request for region %d", f.Region)
 	case e != nil:
 		e.reply.Ask = f.Ask
+		x.sendPieces(e)
 		x.send(e.reply)
 	case x.pending >= maxKeyRequests:
 		return protocolError("more than %d outstanding key requests", maxKeyRequests)
@@ -98,6 +110,13 @@ func (x *exposedRegions) handleRequest(f wire.Map) error {
 }
 
 func (x *exposedRegions) send(reply wire.Mapped) { x.g.sendControl(control{keyReply: &reply}) }
+
+// sendPieces sends the keys of a region's pieces, if it has any. The reply must follow.
+func (x *exposedRegions) sendPieces(e *exposure) {
+	for _, p := range e.pieces {
+		x.send(wire.Mapped{Ask: noRequest, Key: p.Key, Address: p.Address, Length: p.Length})
+	}
+}
 
 // makeSpace reports whether one more region may be exposed. If the table is full, it first drops the revoked ones.
 func (x *exposedRegions) makeSpace() bool {
@@ -139,7 +158,8 @@ func (x *exposedRegions) registered(r Registration) (again bool) {
 		reply.Code = wire.CodeLimit
 	default:
 		reply.Key, reply.Address, reply.Length = r.Key, r.Address, r.Region.Len()
-		*e = exposure{mapping: r.Mapping, reply: reply}
+		*e = exposure{mapping: r.Mapping, reply: reply, pieces: e.pieces}
+		x.sendPieces(e)
 		if !r.FreshAddress {
 			x.issued[r.Key] = struct{}{}
 		}

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"railyard/internal/feature"
+	"railyard/internal/iova"
 	"railyard/wire"
 )
 
@@ -14,6 +16,8 @@ const (
 	maxRemoteKeys = 4 << 10
 	// A key that the peer could not provide is requested again after a pause, which doubles with each failure.
 	minKeyRetry, maxKeyRetry = time.Second, time.Minute
+	// noRequest is the number in a Mapped frame that has the key of one piece of a region. The reply follows the last of them.
+	noRequest = 0
 )
 
 // remoteKeys caches the RDMA keys of the peer's regions. A key is valid on one generation only, and is obtained by presenting the
@@ -25,6 +29,7 @@ type remoteKeys struct {
 	cache       map[regionAccess]*remoteKey
 	requests    []*remoteKey
 	lastRequest uint64
+	pieces      iova.Pieces // of the next reply
 }
 
 // regionAccess identifies a cache entry. It includes the token, so that a put with a wrong one cannot use the key of a correct one.
@@ -44,6 +49,7 @@ type remoteKey struct {
 	code            wire.Code
 	key             uint32
 	address, length uint64
+	pieces          iova.Pieces // nil if key covers the region
 
 	retryPause, retryAt time.Duration // while it is unavailable
 }
@@ -51,6 +57,14 @@ type remoteKey struct {
 // unavailable reports whether the peer could not register the region. Its reader can still copy into it.
 func (key *remoteKey) unavailable() bool {
 	return key.code == wire.CodeLimit || key.code == wire.CodeInternal
+}
+
+// pieceAt returns the part of the region around an address that one key covers.
+func (key *remoteKey) pieceAt(address uint64) iova.Piece {
+	if key.pieces == nil {
+		return iova.Piece{Address: key.address, Length: key.length, Key: key.key}
+	}
+	return key.pieces.At(address)
 }
 
 func newRemoteKeys(g *Generation) remoteKeys {
@@ -105,12 +119,27 @@ func (k *remoteKeys) request(key *remoteKey) {
 	k.g.sendControl(control{keyRequest: key})
 }
 
+func (k *remoteKeys) handlePiece(f wire.Mapped) error {
+	if f.Code != wire.CodeOK || len(k.requests) == 0 || len(k.pieces) >= iova.MaxPieces {
+		return protocolError("unexpected key for a piece of a region")
+	}
+	k.pieces = append(k.pieces, iova.Piece{Address: f.Address, Length: f.Length, Key: f.Key})
+	return nil
+}
+
 func (k *remoteKeys) handleReply(f wire.Mapped) error {
+	if f.Ask == noRequest && k.g.s.Has(feature.SplitKeys) {
+		return k.handlePiece(f)
+	}
+	if k.pieces != nil && !k.pieces.Cover(f.Address, f.Length) {
+		return protocolError("the pieces for key request %d do not cover its region", f.Ask)
+	}
 	i := slices.IndexFunc(k.requests, func(key *remoteKey) bool { return key.request == f.Ask })
 	if i < 0 {
 		return protocolError("response to unknown key request %d", f.Ask)
 	}
 	key := k.requests[i]
+	key.pieces, k.pieces = k.pieces, nil
 	k.requests = slices.Delete(k.requests, i, i+1)
 	if key.stale {
 		delete(k.cache, key.regionAccess)

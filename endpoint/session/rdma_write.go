@@ -229,9 +229,12 @@ func (p *writePlan) chooseTransfer(o *Op) (transfer, *remoteKey) {
 // addRDMAWrite plans the operation's next chunk as an RDMA write and its Placed frame.
 func (p *writePlan) addRDMAWrite(o *Op, key *remoteKey) {
 	g := p.g
-	chunk := o.take(g.chunkSizeFor(o))
-	source, base := o.memoryAt(chunk.at)
-	p.out.AddPlace(rma.Place{Source: source[:chunk.n:chunk.n], Address: key.address + base + chunk.at, Key: key.key,
+	position := o.nextUnsent().at
+	source, base := o.memoryAt(position)
+	address := key.address + base + position
+	piece := key.pieceAt(address)
+	chunk := o.take(min(g.chunkSizeFor(o), piece.End()-address))
+	p.out.AddPlace(rma.Place{Source: source[:chunk.n:chunk.n], Address: address, Key: piece.Key,
 		At: p.out.Size() + len(p.scratch) - p.flushed})
 	p.setScratch((&wire.Placed{Op: o.ID, Region: o.Region, Base: base, Total: uint64(o.size()),
 		Position: chunk.at, Size: uint32(chunk.n), Notify: o.Notify != nil}).Append(p.scratch))

@@ -2,7 +2,11 @@
 // the compatibility promise of session.Session.
 package sessionapi
 
-import "time"
+import (
+	"time"
+
+	"railyard/internal/iova"
+)
 
 // Session is what an orderly end (docs/internals/protocol.md, rule 9) and the texts of errors need of a *session.Session. The session's
 // owner calls it under its lock.
@@ -60,3 +64,7 @@ var MarkBackground func(Op)
 
 // Answered reports whether the peer has replied to a ping on a generation. Package session sets it.
 var Answered func(Generation) bool
+
+// SplitKey gives the keys of a region that is exposed in several pieces. Generation.Mapped follows, under the same lock. It needs the
+// feature "split-keys". Package session sets it.
+var SplitKey func(g Generation, region uint64, pieces iova.Pieces)

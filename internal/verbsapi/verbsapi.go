@@ -6,7 +6,9 @@ import (
 	"errors"
 	"net/netip"
 
+	"railyard/internal/iova"
 	"railyard/rail"
+	"railyard/rma"
 )
 
 // Ports looks up the IP addresses of RDMA ports. Its methods do not wait for a device's firmware.
@@ -24,6 +26,12 @@ type Prober interface {
 	Probe(pinBuffers bool) error
 	// Answer is the other end of Probe. It returns early if the peer closes the connection instead.
 	Answer()
+}
+
+// Splitter exposes regions that may be too large for one remote key.
+type Splitter interface {
+	// TryExpose is that of verbs.Conn. If the peer has the feature "split-keys", there may be more than one piece.
+	TryExpose(r *rma.Region) (e rail.Exposed, pieces iova.Pieces, ready bool, err error)
 }
 
 // ErrMTU is wrapped by the error of a probe in which only the small packets have passed.
@@ -71,6 +79,8 @@ func RankOf(ip netip.Addr) Rank {
 var (
 	// PortsOf returns nil unless the transport is a *verbs.Kind.
 	PortsOf = func(rail.Kind) Ports { return nil }
+	// SplitterOf returns nil unless the connection is a *verbs.Conn.
+	SplitterOf = func(rail.Conn) Splitter { return nil }
 	// ProberOf returns nil unless the connection is a *verbs.Conn.
 	ProberOf = func(rail.Conn) Prober { return nil }
 )

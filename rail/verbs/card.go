@@ -24,6 +24,7 @@ type Card struct {
 	domain    uintptr
 	// initiates and answers are how many RDMA reads a queue pair can have in flight, as requester and as responder.
 	initiates, answers uint8
+	maxRegistration    int // in bytes
 
 	pollCQ, arm, postSend, postReceive uintptr
 	allocWindow, freeWindow            uintptr
@@ -59,6 +60,10 @@ func Open(port Port, limit uint64) (*Card, error) {
 		return nil, errors.Join(err, c.Close())
 	}
 	c.initiates, c.answers = atOnce(device.initiates), atOnce(device.answers)
+	c.maxRegistration = maxRegistration
+	if device.maxMemory != 0 {
+		c.maxRegistration = int(min(device.maxMemory, uint64(maxRegistration)))
+	}
 	c.pollCQ, c.arm = word(c.context, contextPollCQ), word(c.context, contextArm)
 	c.postSend, c.postReceive = word(c.context, contextPostSend), word(c.context, contextPostRecv)
 	c.allocWindow, c.freeWindow = word(c.context, contextAllocWindow), word(c.context, contextFreeWindow)

@@ -48,12 +48,13 @@ type Conn struct {
 	lost    func(error)
 	session sessionDone
 
-	domain    *domain   // set by carry during setup
-	bindsFrom time.Time // likewise; subregions are copied until then
-	in        inbound   // Owner: carry
-	out       outbound
-	exposures exposures
-	peerReads atomic.Bool // the peer accepts offers; set before out.wired
+	domain     *domain   // set by carry during setup
+	bindsFrom  time.Time // likewise; subregions are copied until then
+	splitsKeys bool      // likewise; see splittingLink
+	in         inbound   // Owner: carry
+	out        outbound
+	exposures  exposures
+	peerReads  atomic.Bool // the peer accepts offers; set before out.wired
 
 	postsMayWait  atomic.Bool // see quirks.pollBlocksPosts
 	noCompletions atomic.Bool // the device has reported that the queue pair cannot complete its requests

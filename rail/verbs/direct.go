@@ -41,14 +41,19 @@ func (c *Conn) readDirect() error {
 		if a.reason = copySmall; n <= maxScatterToCQE {
 			break
 		}
-		var m *Memory
-		if m, a.reason = c.inPlace(dst[:n], accessLocalWrite); m != nil {
+		var list memories
+		if list, a.reason = c.inPlace(dst[:n], accessLocalWrite); list != nil {
 			in.direct.likely, a.reason = true, copyReadAhead
 		}
-		if m == nil || int(a.asked.length) < a.left { // a part of it is on its way into slots already
+		if list == nil || int(a.asked.length) < a.left { // a part of it is on its way into slots already
 			break
 		}
-		if err := c.out.read(noSlot, n, m.request(dst[:n], a.asked.address, a.asked.key)); err != nil {
+		m, part := list.first(dst[:n])
+		if n = len(part); n <= maxScatterToCQE {
+			a.reason = copySmall
+			break
+		}
+		if err := c.out.read(noSlot, n, m.request(part, a.asked.address, a.asked.key)); err != nil {
 			return err
 		}
 		in.direct.pending++

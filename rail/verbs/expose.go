@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"railyard/internal/iova"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -28,27 +29,36 @@ type exposures struct {
 	closed  bool
 }
 
-// exposure is the peer's access to one region.
-type exposure struct {
+// grant is what the peer needs to access a region. Exposed has the key of the first piece.
+type grant struct {
 	rail.Exposed
-	window *rma.Mapping // nil if the registration itself grants the access
-	err    error        // the region was revoked while it was being exposed
+	pieces iova.Pieces
+}
+
+// exposure is the peer's access to one region. Its grant and windows do not change once no part is missing.
+type exposure struct {
+	grant
+	missing [][]byte       // the parts that have no key yet
+	windows []*rma.Mapping // nil if the registrations themselves grant the access
+	open    int            // the windows that are not closed yet. Owner: exposures.mu
+	err     error          // the region was revoked while it was being exposed
 }
 
 // Expose implements rail.OneSided. Once the connection has ended, releasing the mapping does not wait for the device: Fence is the barrier.
-func (c *Conn) Expose(region *rma.Region) (rail.Exposed, error) { return c.expose(region, nil) }
+func (c *Conn) Expose(region *rma.Region) (rail.Exposed, error) {
+	g, err := c.expose(region, nil)
+	return g.Exposed, err
+}
 
 // TryExpose is like Expose, but waits for the device only briefly. If ready is false the work goes on in the background, and a later
 // call returns its result.
 func (c *Conn) TryExpose(region *rma.Region) (exposed rail.Exposed, ready bool, err error) {
-	if exposed, err = c.expose(region, time.After(exposeWait)); errors.Is(err, errNotYet) {
-		return exposed, false, nil
-	}
-	return exposed, true, err
+	exposed, _, ready, err = splitter{c}.TryExpose(region)
+	return exposed, ready, err
 }
 
 // expose waits for the registration and window that a region needs, until timeout.
-func (c *Conn) expose(region *rma.Region, timeout <-chan time.Time) (rail.Exposed, error) {
+func (c *Conn) expose(region *rma.Region, timeout <-chan time.Time) (grant, error) {
 	exposed, retry, err := c.exposeNow(region)
 	for retry != nil {
 		select {
@@ -79,92 +89,119 @@ func (c *Conn) usable() bool { return c.out.wired.Load() && c.state.Load() == ru
 
 // exposeNow gives the peer access to a region, from the next request that is posted. It makes no control call. If a background job has to
 // finish first, the error wraps errNotYet, and retry is closed when it has.
-func (c *Conn) exposeNow(region *rma.Region) (_ rail.Exposed, retry <-chan struct{}, err error) {
+func (c *Conn) exposeNow(region *rma.Region) (_ grant, retry <-chan struct{}, err error) {
 	x := &c.exposures
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	e := x.regions[region]
-	if e == nil || c.state.Load() == over {
-		if e, retry, err = c.newExposure(region); err != nil {
-			return rail.Exposed{}, retry, err
+	if e != nil && len(e.missing) == 0 && c.state.Load() != over {
+		return e.grant, nil, e.err
+	}
+	if x.closed || !c.usable() { // the domain may not be set yet
+		return grant{}, nil, errExposeClosed
+	}
+	if e == nil {
+		if e, err = c.newExposure(region); err != nil {
+			return grant{}, nil, err
 		}
 	}
-	return e.Exposed, nil, e.err
+	if retry, err = c.complete(e, region); err != nil {
+		return grant{}, retry, err
+	}
+	return e.grant, nil, e.err
 }
 
-// newExposure is called with exposures.mu held.
-func (c *Conn) newExposure(region *rma.Region) (e *exposure, retry <-chan struct{}, err error) {
-	if c.exposures.closed || !c.usable() { // the domain may not be set yet
-		return nil, nil, errExposeClosed
+func (c *Conn) needsWindows(region *rma.Region) bool { return c.domain.shared || isSubregion(region) }
+
+// newExposure registers nothing yet, because a private domain would have to pin the region anew.
+func (c *Conn) newExposure(region *rma.Region) (*exposure, error) {
+	if isSubregion(region) {
+		if err := c.refuseSubregion(); err != nil {
+			return nil, err
+		}
 	}
-	x, d := &c.exposures, c.domain
-	switch {
-	case isSubregion(region):
-		err = c.refuseSubregion(region)
-	case d.shared && region.Len() > maxWindow: // checked first, because the private domain has to pin the region anew
-		err = c.reconnectPrivately(region, errWindowSize)
+	parts := c.domain.card.split(region, c.needsWindows(region))
+	if len(parts) == 0 {
+		return nil, fmt.Errorf("the region has no contiguous memory: %w", ErrRange)
 	}
-	if err != nil {
-		return nil, nil, err
-	}
-	byWindow := d.shared || isSubregion(region)
-	r := d.registration(registryKey{region.Parent(), !byWindow}, true)
+	return &exposure{missing: parts}, c.refusePieces(region, len(parts))
+}
+
+// complete gives keys to the missing parts of an exposure, as far as there are spare windows. Called with exposures.mu held.
+func (c *Conn) complete(e *exposure, region *rma.Region) (retry <-chan struct{}, err error) {
+	x, byWindow := &c.exposures, c.needsWindows(region)
+	r := c.domain.registration(registryKey{region.Parent(), !byWindow}, true)
 	if !r.done() {
 		if byWindow {
-			d.prepareWindows()
+			c.domain.prepareWindows()
 		}
-		return nil, r.ready, errNotYet
+		return r.ready, errNotYet
 	}
 	if r.err != nil {
-		return nil, nil, r.err
+		return nil, r.err
 	}
-	e = &exposure{Exposed: rail.Exposed{Address: r.memory.addressOf(region.Bytes()), Key: r.memory.Key(), FreshAddress: true}}
-	grant := r.mapping
-	if byWindow {
-		if retry, err = c.openWindow(e, region, r.memory); err != nil {
-			return nil, retry, err
+	for ; len(e.missing) > 0; e.missing = e.missing[1:] {
+		m, part := r.memory.first(e.missing[0])
+		key := m.Key()
+		if byWindow {
+			if key, retry, err = c.openWindow(e, region, m, part); err != nil {
+				return retry, err
+			}
 		}
-		grant = e.window
+		e.pieces = append(e.pieces, iova.Piece{Address: m.addressOf(part), Length: uint64(len(part)), Key: key})
 	}
+	e.Exposed = rail.Exposed{Address: e.pieces[0].Address, Key: e.pieces[0].Key, FreshAddress: true}
 	// The caller gets a mapping of its own, so that the end of a connection neither waits for the device nor unpins the region.
 	e.Mapping, e.err = region.Map(func([]byte) (func(), error) {
 		return func() {
-			if c.state.Load() == running || region.Revoked() {
-				grant.Release()
+			switch {
+			case c.state.Load() != running && !region.Revoked():
+			case byWindow:
+				e.closeWindows()
+			default:
+				r.mapping.Release()
 				x.remove(region, e)
 			}
 		}, nil
 	})
-	if e.err == nil || byWindow { // a window is listed until it is closed, so that the connection outlives it
-		if x.regions == nil {
-			x.regions = make(map[*rma.Region]*exposure)
-		}
-		x.regions[region] = e
+	if e.err == nil {
+		x.add(region, e)
 	}
-	return e, nil, nil
+	return nil, nil
 }
 
-// openWindow binds a window to the whole region, and records it in e.
-func (c *Conn) openWindow(e *exposure, region *rma.Region, m *Memory) (retry <-chan struct{}, err error) {
-	e.window, err = region.Map(func([]byte) (_ func(), err error) {
+func (e *exposure) closeWindows() {
+	for _, w := range e.windows {
+		w.Release()
+	}
+}
+
+// openWindow binds a window to a part of the region. The exposure is listed until all its windows are closed, so that the connection
+// outlives them.
+func (c *Conn) openWindow(e *exposure, region *rma.Region, m *Memory, part []byte) (key uint32, retry <-chan struct{}, err error) {
+	mapping, err := region.Map(func([]byte) (_ func(), err error) {
 		var w *window
 		if w, retry, err = c.spareWindow(region); err != nil {
 			return nil, err
 		}
-		if err = c.out.bind(w, m, region); err != nil && c.out.withdrawBind(w) {
+		if err = c.out.bind(w, m, region, part); err != nil && c.out.withdrawBind(w) {
 			c.domain.returnWindow(w)
 			return nil, err
 		} else if err != nil {
 			c.failPost(err)
 		}
-		e.Key = w.key
+		key = w.key
 		return func() {
 			c.closeWindow(w)
 			c.exposures.remove(region, e)
 		}, nil
 	})
 	switch {
-	case err == nil, errors.Is(err, errNotYet), errors.Is(err, rma.ErrRevoked):
+	case err == nil:
+		e.windows = append(e.windows, mapping)
+		e.open++
+		c.exposures.add(region, e)
+	case errors.Is(err, errNotYet), errors.Is(err, rma.ErrRevoked):
 	case errors.Is(err, ErrQueueFull):
 		err = errNoWindow
 	case errors.Is(err, errBind), errors.Is(err, errKeysUsed):
@@ -173,7 +210,7 @@ func (c *Conn) openWindow(e *exposure, region *rma.Region, m *Memory) (retry <-c
 	case !isSubregion(region): // the device allocates no windows
 		err = c.reconnectPrivately(region, err)
 	}
-	return retry, err
+	return key, retry, err
 }
 
 // spareWindow returns a window with a key for the region. See domain.takeWindow.
@@ -208,10 +245,20 @@ func (c *Conn) failPost(err error) {
 	c.fail(false, err)
 }
 
+// add is called with mu held.
+func (x *exposures) add(region *rma.Region, e *exposure) {
+	if x.regions == nil {
+		x.regions = make(map[*rma.Region]*exposure)
+	}
+	x.regions[region] = e
+}
+
+// remove is called when a window of an exposure is closed, or its registration if it has none. The last call drops the exposure.
 func (x *exposures) remove(region *rma.Region, e *exposure) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.regions[region] == e {
+	e.open--
+	if e.open <= 0 && x.regions[region] == e {
 		delete(x.regions, region)
 	}
 }
@@ -230,17 +277,16 @@ func (x *exposures) close() bool {
 	x.regions, x.closed = nil, true
 	x.mu.Unlock()
 	for _, e := range all {
-		for _, m := range []*rma.Mapping{e.Mapping, e.window} {
-			if m != nil {
-				m.Release()
-			}
+		if e.Mapping != nil {
+			e.Mapping.Release()
 		}
+		e.closeWindows()
 	}
 	return x.keys.close()
 }
 
-// inPlace returns the registration through which our HCA can access b, or nil and why b has to be copied. It makes no control call.
-func (c *Conn) inPlace(b []byte, access Access) (*Memory, copyReason) {
+// inPlace returns the registrations through which our HCA can access b, or nil and why b has to be copied. It makes no control call.
+func (c *Conn) inPlace(b []byte, access Access) (memories, copyReason) {
 	if c.direct == nil || len(b) == 0 {
 		return nil, copyUnregistered
 	}
@@ -256,7 +302,7 @@ func (c *Conn) inPlace(b []byte, access Access) (*Memory, copyReason) {
 		return nil, copyRegistering
 	case r.err != nil:
 		return nil, reasonOf(r.err)
-	case r.memory.access&access != access:
+	case !r.memory.allow(access):
 		return nil, copyRegistrationFailed
 	default:
 		return r.memory, 0

@@ -194,7 +194,9 @@ type portAttr struct {
 }
 
 type deviceAttr struct {
-	_         [12]uint64
+	_         [10]uint64
+	maxMemory uint64 // bytes of one registration
+	_         uint64
 	vendor    uint32
 	_         [4]uint32
 	flags     uint32

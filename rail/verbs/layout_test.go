@@ -77,6 +77,7 @@ func TestLayout(t *testing.T) {
 		"ibv_port_attr.active_mtu":        unsafe.Offsetof(portAttr{}.activeMTU),
 
 		"ibv_device_attr":                     unsafe.Sizeof(deviceAttr{}),
+		"ibv_device_attr.max_mr_size":         unsafe.Offsetof(deviceAttr{}.maxMemory),
 		"ibv_device_attr.vendor_id":           unsafe.Offsetof(deviceAttr{}.vendor),
 		"ibv_device_attr.max_qp_rd_atom":      unsafe.Offsetof(deviceAttr{}.answers),
 		"ibv_device_attr.max_qp_init_rd_atom": unsafe.Offsetof(deviceAttr{}.initiates),

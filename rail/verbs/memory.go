@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"sync"
 	"syscall"
 	"unsafe"
@@ -55,7 +56,7 @@ func (c *Card) Register(buf []byte, access Access) (*Memory, error) {
 }
 
 // registerFresh registers buf under an address range that is never reused.
-func (c *Card) registerFresh(buf []byte, access Access, mustWrite bool) (*Memory, error) {
+func (c *Card) registerFresh(buf []byte, access Access, mustWrite bool) (list memories, err error) {
 	if c.lib.registerAt == 0 {
 		return nil, fmt.Errorf("verbs: one-sided access needs ibv_reg_mr_iova2, from rdma-core 28 or later: %w", errors.ErrUnsupported)
 	}
@@ -63,7 +64,15 @@ func (c *Card) registerFresh(buf []byte, access Access, mustWrite bool) (*Memory
 	if err != nil {
 		return nil, err
 	}
-	return c.registerAt(buf, address, access, mustWrite)
+	for piece := range slices.Chunk(buf, c.registrationSize(buf)) {
+		m, err := c.registerAt(piece, address, access, mustWrite)
+		if err != nil {
+			return nil, errors.Join(err, list.release()) // no peer has had their keys
+		}
+		list = append(list, m)
+		address += uint64(len(piece))
+	}
+	return list, nil
 }
 
 // registerAt registers buf as writable if the HCA may write to it, and otherwise as read-only, unless mustWrite is set.

@@ -35,16 +35,21 @@ func (c *Conn) offers() (list []offered, copied []copiedAnswer) {
 		for ; buf < pin.Index; buf++ {
 			at += len(c.plan.Bufs[buf])
 		}
-		if o, reason := c.offerOf(pin.Region, c.plan.Bufs[buf]); o.length > 0 {
-			list = append(list, offered{o, at})
-		} else {
-			c.copied = append(c.copied, copiedAnswer{at, len(c.plan.Bufs[buf]), reason})
+		b := c.plan.Bufs[buf]
+		for done := 0; done < len(b); {
+			o, reason := c.offerOf(pin.Region, b[done:])
+			if o.length == 0 {
+				c.copied = append(c.copied, copiedAnswer{at + done, len(b) - done, reason})
+				break
+			}
+			list = append(list, offered{o, at + done})
+			done += int(o.length)
 		}
 	}
 	return list, c.copied
 }
 
-// offerOf returns the offer for b, or an empty one and the reason if the peer cannot read b now.
+// offerOf returns the offer for as much of b as one key covers, or an empty one and the reason if the peer cannot read b now.
 func (c *Conn) offerOf(region *rma.Region, b []byte) (offer, copyReason) {
 	whole, part := mem.Of(region.Bytes()), mem.Of(b)
 	switch {
@@ -59,7 +64,9 @@ func (c *Conn) offerOf(region *rma.Region, b []byte) (offer, copyReason) {
 	if err != nil {
 		return offer{}, reasonOf(err)
 	}
-	return offer{address: e.Address + uint64(part.Start-whole.Start), key: e.Key, length: uint32(len(b))}, 0
+	address := e.Address + uint64(part.Start-whole.Start)
+	piece := e.pieces.At(address)
+	return offer{address: address, key: piece.Key, length: uint32(min(uint64(len(b)), piece.End()-address))}, 0
 }
 
 // reasonOf classifies the error with which a region was not registered or exposed.

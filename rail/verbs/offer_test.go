@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/iova"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -20,7 +21,7 @@ func readableRegion(t *testing.T, c *Conn, size int) *rma.Region {
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = r.Revoke() }) // some tests have
 	c.peerReads.Store(true)
-	e := &exposure{Exposed: rail.Exposed{Address: 1 << 50, Key: 77}}
+	e := &exposure{grant: grant{rail.Exposed{Address: 1 << 50}, iova.Pieces{{Address: 1 << 50, Length: r.Len(), Key: 77}}}}
 	c.exposures.regions = map[*rma.Region]*exposure{r: e}
 	return r
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"sync"
 	"time"
@@ -36,7 +35,7 @@ type registryKey struct {
 // registration is the result of registering a region. Its other fields are valid once ready is closed.
 type registration struct {
 	ready   chan struct{}
-	memory  *Memory
+	memory  memories
 	mapping *rma.Mapping // set after a failure too, so that Revoke removes the entry
 	err     error
 	at      time.Time
@@ -123,7 +122,7 @@ func (d *domain) register(key registryKey, r *registration, forPeer bool) {
 	}
 }
 
-func (d *domain) pin(key registryKey, forPeer bool) (m *Memory, err error) {
+func (d *domain) pin(key registryKey, forPeer bool) (m memories, err error) {
 	counters, size := &d.kind.counters, key.region.Len()
 	total := counters.application.Add(size)
 	d.mapped.Add(size)
@@ -136,7 +135,7 @@ func (d *domain) pin(key registryKey, forPeer bool) (m *Memory, err error) {
 	if limit := d.kind.cfg.MaxPinnedTotal; limit != 0 && total > limit {
 		return nil, fmt.Errorf("%s: %d bytes would be registered, the limit is %d: %w", d.name.port, total, limit, ErrPinned)
 	}
-	padding := pagePadding(key.region.Bytes(), os.Getpagesize())
+	padding := d.card.padding(key.region.Bytes())
 	if !forPeer && counters.pinned.Load()+size+padding > memlockLimit()/2 { // saving a copy must not starve new connections
 		return nil, ErrMemlock
 	}
@@ -168,11 +167,11 @@ func pagePadding(b []byte, pageSize int) uint64 {
 }
 
 // unpin deregisters a region. If the device refuses, stopping the domain's queue pairs is the only barrier left.
-func (d *domain) unpin(region *rma.Region, m *Memory) {
+func (d *domain) unpin(region *rma.Region, m memories) {
 	d.kind.counters.application.Add(-region.Len())
 	d.kind.counters.registrations.Add(-1)
-	d.kind.counters.pinned.Add(-pagePadding(m.buf, os.Getpagesize()))
-	if err := m.Release(); err != nil && !d.stopAll(err) {
+	d.kind.counters.pinned.Add(-d.card.padding(region.Bytes()))
+	if err := m.release(); err != nil && !d.stopAll(err) {
 		region.ReleaseFailed(err)
 		return
 	}

@@ -29,14 +29,12 @@ var (
 func isSubregion(r *rma.Region) bool { return r.Parent() != r }
 
 // refuseSubregion returns why a subregion has to be copied on this connection, or nil.
-func (c *Conn) refuseSubregion(r *rma.Region) error {
+func (c *Conn) refuseSubregion() error {
 	switch {
 	case !c.domain.windows:
 		return errNeedsWindow
 	case c.domain.card.quirks.software:
 		return errUnsafeWindows
-	case r.Len() > maxWindow:
-		return errWindowSize
 	case !c.bindsFrom.IsZero() && time.Now().Before(c.bindsFrom):
 		return errNoWindow
 	}

@@ -38,6 +38,7 @@ type window struct {
 	key     uint32
 	memory  *Memory
 	region  *rma.Region
+	part    []byte        // of the region
 	settled chan struct{} // closed on entering that state
 
 	state windowState // Owner: outbound.mu, unless the window is spare
@@ -53,8 +54,6 @@ const (
 )
 
 const (
-	// maxWindow is the most that mlx5 binds (set_bind_wr in rdma-core). No query reports such a limit, so it is assumed for every device.
-	maxWindow = 2 << 30
 	// keyTags is how many keys one window index has. A bind chooses the low byte of the key, its tag.
 	keyTags = 256
 	// bindPatience is how long closing a window waits for its bind before it stops the queue pair instead.
@@ -104,12 +103,13 @@ func (w *window) free() error {
 	return nil
 }
 
-// bind opens a spare window, whose key is chosen, on a region in m. Requests that are posted later follow the bind. The queue pair is
-// connected. An error other than ErrQueueFull wraps errBind, or is that of a held request.
-func (o *outbound) bind(w *window, m *Memory, region *rma.Region) error {
+// bind opens a spare window, whose key is chosen, on a part of a region in m. Requests that are posted later follow the bind. The queue
+// pair is connected. An error other than ErrQueueFull wraps errBind, or is that of a held request.
+func (o *outbound) bind(w *window, m *Memory, region *rma.Region, part []byte) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	w.memory, w.region, w.settled = m, region, make(chan struct{})
+	w.part = part
 	if o.binds+len(o.waiting) >= maxBinds {
 		return ErrQueueFull
 	}
@@ -133,10 +133,9 @@ func (o *outbound) postBinds() (bool, error) {
 }
 
 func (q *Queue) bind(w *window) error {
-	part := w.region.Bytes()
 	q.send = sendRequest{op: opBindWindow, flags: sendSignaled,
 		bind: bindRequest{window: w.handle, key: w.key, memory: w.memory.handle,
-			address: w.memory.addressOf(part), length: uint64(len(part)), access: remoteAccess(w.region)}}
+			address: w.memory.addressOf(w.part), length: uint64(len(w.part)), access: remoteAccess(w.region)}}
 	return q.postSend("ibv_post_send (bind)")
 }
 
@@ -155,6 +154,7 @@ func (o *outbound) withdrawBind(w *window) bool {
 	}
 	o.waiting = slices.DeleteFunc(o.waiting, func(other *window) bool { return other == w })
 	w.state, w.memory, w.region = windowSpare, nil, nil
+	w.part = nil
 	return true
 }
 

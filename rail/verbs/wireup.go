@@ -72,6 +72,9 @@ func (c *Conn) wireUp() (peerReads bool, err error) {
 	if err := c.openCard(); err != nil {
 		return false, err
 	}
+	if l, ok := c.link.(splittingLink); ok {
+		c.splitsKeys = l.SplitsKeys()
+	}
 	queue := c.out.queue
 	peer, err := c.exchangeRecords(queue)
 	if err != nil {

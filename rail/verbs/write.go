@@ -130,7 +130,7 @@ func (w *planWriter) next() (need int, err error) {
 	if w.n = end; offers {
 		o := w.offers[0]
 		o.put(b[size:])
-		w.src.skip()
+		w.src.skip(int(o.length))
 		size, w.offers = size+offerSize, w.offers[1:]
 		w.n, w.offered = w.n+int(o.length), w.offered+int(o.length)
 	}
@@ -146,16 +146,15 @@ func (w *planWriter) postPlaces(end, room int) (reached, need int, err error) {
 	for ; len(w.places) > 0 && w.places[0].At < end; w.places = w.places[1:] {
 		p := &w.places[0]
 		m, reason := w.c.inPlace(p.Source, 0)
-		slots := 1
-		if m == nil {
-			slots = (len(p.Source) + slotSize - 1) / slotSize
+		slots := (len(p.Source) + slotSize - 1) / slotSize
+		if m != nil {
+			slots = m.count(p.Source)
 		}
 		if room -= slots; room < 0 {
 			return p.At, slots + 1, nil
 		}
 		if m != nil {
-			w.c.kind.counters.inPlace.Add(uint64(len(p.Source)))
-			err = w.c.out.write(w.c.out.take(), len(p.Source), m.request(p.Source, p.Address, p.Key), true)
+			err = w.c.writePlace(p, m)
 		} else {
 			err = w.c.copyPlace(p, reason)
 		}
@@ -164,6 +163,20 @@ func (w *planWriter) postPlaces(end, room int) (reached, need int, err error) {
 		}
 	}
 	return end, 0, nil
+}
+
+// writePlace posts a place from registered memory.
+func (c *Conn) writePlace(p *rma.Place, from memories) error {
+	c.kind.counters.inPlace.Add(uint64(len(p.Source)))
+	for at := 0; at < len(p.Source); {
+		m, part := from.first(p.Source[at:])
+		request := m.request(part, p.Address+uint64(at), p.Key)
+		at += len(part)
+		if err := c.out.write(c.out.take(), len(part), request, at == len(p.Source)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // copyPlace posts a place through slots. It posts nothing if the source faults.
@@ -197,15 +210,18 @@ type source struct {
 func (s *source) copy(dst []byte) {
 	for len(dst) > 0 {
 		n := copy(dst, s.bufs[0][s.at:])
-		dst, s.at = dst[n:], s.at+n
-		if s.at == len(s.bufs[0]) {
-			s.bufs, s.at = s.bufs[1:], 0
-		}
+		dst = dst[n:]
+		s.skip(n)
 	}
 }
 
-// skip skips the next buffer, none of which has been read.
-func (s *source) skip() { s.bufs = s.bufs[1:] }
+// skip skips n bytes of the current buffer.
+func (s *source) skip(n int) {
+	s.at += n
+	if s.at == len(s.bufs[0]) {
+		s.bufs, s.at = s.bufs[1:], 0
+	}
+}
 
 // recoverWrite turns a panic of the link into the end of the connection. It must be deferred directly.
 func (c *Conn) recoverWrite() {

@@ -157,7 +157,8 @@ func TestAccessIsChecked(t *testing.T) {
 	})
 }
 
-// Guarantees 3 and 4. Every round registers the same memory anew, and the devices give it the same key again.
+// Guarantees 3 and 4. Every round registers the same memory anew, and the devices give it the same key again. In turn, the region
+// has one piece, a boundary within the canceled put, and one within the revoked put.
 func TestCancelAndRevokeLandNoLateByte(t *testing.T) {
 	rounds := 25
 	if *long {
@@ -169,14 +170,15 @@ func TestCancelAndRevokeLandNoLateByte(t *testing.T) {
 				for setting, value := range models[model] {
 					d.set(t, setting, value)
 				}
+				d.set(t, "max_mr_size", pieceSize)
 				d.set(t, "window_tags", 1)
 				d.set(t, "jitter_us", 1000)
 				d.set(t, "packet_us", 20)
 			}
 			r := &cancelRounds{pair: connect(t, actors.Config{Policy: redial}, 2), random: rand.New(rand.NewPCG(testenv.Seed(t), 0)),
-				memory: make([]byte, 2*roundSize)}
-			for range rounds {
-				r.round()
+				memory: make([]byte, pieceSize+2*roundSize)}
+			for i := range rounds {
+				r.round([]uint64{0, pieceSize - roundSize/2, pieceSize - 3*roundSize/2}[i%3])
 			}
 			t.Logf("%d rounds, %d hangs, %d puts canceled, %d stopped by Revoke, %d reconnects, 0 late bytes",
 				rounds, r.hangs, r.canceled, r.revoked, r.restarts())
@@ -204,14 +206,15 @@ type cancelRounds struct {
 
 // round cancels one put and revokes the region under another, each into its own half of the memory. Then it uses the revoked key again,
 // when the same memory has a new region.
-func (r *cancelRounds) round() {
+func (r *cancelRounds) round(at uint64) {
 	t := r.t
-	first, second := r.memory[:roundSize], r.memory[roundSize:]
-	region := r.b.register(t, r.memory, readWrite)
-	require.NoError(t, r.Put(deadline(t), region.Key(), 0, filled(2*roundSize, current)))
+	memory := r.memory[:at+2*roundSize]
+	first, second := memory[at:][:roundSize], memory[at+roundSize:]
+	region := r.b.register(t, memory, readWrite)
+	require.NoError(t, r.Put(deadline(t), region.Key(), at, filled(2*roundSize, current)))
 
 	recovered := r.disturb()
-	op := r.StartPut(region.Key(), 0, filled(roundSize, canceled))
+	op := r.StartPut(region.Key(), at, filled(roundSize, canceled))
 	r.pause()
 	require.NoError(t, op.Cancel(deadline(t)))
 	if errors.Is(op.Err(), rma.ErrCanceled) {
@@ -221,21 +224,21 @@ func (r *cancelRounds) round() {
 	<-recovered
 
 	recovered = r.disturb()
-	op = r.StartPut(region.Key(), roundSize, filled(roundSize, revoked))
+	op = r.StartPut(region.Key(), at+roundSize, filled(roundSize, revoked))
 	if r.random.IntN(2) == 0 { // otherwise the initiator does not learn of the revocation, and keeps the key
 		require.NoError(t, op.Wait(deadline(t)))
 	}
 	r.pause()
 	require.NoError(t, region.Revoke())
 	clear(second)
-	next := r.b.register(t, r.memory, readWrite)
+	next := r.b.register(t, memory, readWrite)
 	require.Zero(t, bytes.Count(first, []byte{canceled}), "bytes landed after Cancel")
-	require.NoError(t, r.Put(deadline(t), next.Key(), 0, filled(roundSize, current)))
+	require.NoError(t, r.Put(deadline(t), next.Key(), at, filled(roundSize, current)))
 	if err := op.Wait(deadline(t)); err != nil {
 		require.ErrorIs(t, err, rma.ErrRevoked)
 		r.revoked++
 	}
-	err := r.Put(deadline(t), region.Key(), roundSize, filled(roundSize, revoked))
+	err := r.Put(deadline(t), region.Key(), at+roundSize, filled(roundSize, revoked))
 	<-recovered
 	require.NoError(t, next.Revoke())
 	require.Zero(t, bytes.Count(second, []byte{revoked}), "bytes landed after Revoke")

@@ -171,11 +171,11 @@ func TestRegistrationsSurviveAReconnect(t *testing.T) {
 	})
 }
 
-func TestRegionBeyondTheWindowLimitIsPinnedOnce(t *testing.T) {
+func TestOlderPeerReconnectsForARegionBeyondTheWindowLimit(t *testing.T) {
 	for size, reconnects := range map[int]uint64{2 * gib: 0, 2*gib + 1: 1} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			memory := untouched(t, size)
-			p := connect(t, steady, 1)
+			p := connect(t, oneKey, 1)
 			registered := device(1).since("registered_bytes")
 			p.awaitWrites(p.b.register(t, memory, readWrite).Key(), make([]byte, 64*kib), 1)
 			require.EqualValues(t, 1, registered()/int64(size), "times that the region was pinned")

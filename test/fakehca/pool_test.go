@@ -173,7 +173,7 @@ func TestOnePeersHistoryLeavesZeroCopyOn(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			huge := untouched(t, 3*gib)
-			p := connect(t, steady, 1)
+			p := connect(t, oneKey, 1)
 			history(t, p, huge)
 			pool := p.b.newPool(t, 8*mib)
 			p.awaitPooledReads(pool, 0)

@@ -37,9 +37,12 @@ func (e *End) denied(w *write, cause error) {
 }
 
 // plannedPlaces: after a refusal nothing is planned for the region until its owner has confirmed the key, which it does not
-// for a region that is gone (rule 24).
+// for a region that is gone (rule 24). Each place lies within the piece that its key is for (rule 23).
 func (e *End) plannedPlaces(list []rma.Place) {
 	for i := range list {
+		if !e.peer.cards.covered(&list[i]) {
+			e.w.violate("%s plans a place that its key does not cover", e)
+		}
 		if region, alive := e.peer.cards.find(list[i].Key, list[i].Address); !alive && e.denials[region] {
 			e.w.violate("%s plans a place in region %d again, which its card has refused", e, region)
 		}
@@ -48,7 +51,7 @@ func (e *End) plannedPlaces(list []rma.Place) {
 
 // leftCheck: with nothing under way a card has no registration but those of the generations that live.
 func (e *End) leftCheck(exposed int) {
-	if n := len(e.cards.regs); n > exposed {
+	if n := e.cards.regions; n > exposed {
 		e.w.violate("%s has %d registrations with its cards; only %d are of generations that live", e, n, exposed)
 	}
 }

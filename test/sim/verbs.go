@@ -10,6 +10,7 @@ import (
 	"railyard/internal/feature"
 	"railyard/internal/iova"
 	"railyard/internal/rkeys"
+	"railyard/internal/sessionapi"
 	"railyard/rma"
 )
 
@@ -363,14 +364,23 @@ func (e *End) register(g *session.Generation, region *rma.Region) {
 		return
 	}
 	reg := session.Registration{Region: region, FreshAddress: true}
+	var pieces iova.Pieces
 	reg.Mapping, reg.Err = region.Map(func(buf []byte) (func(), error) {
 		if e.w.chance(0.02) {
 			return nil, errCardFull
 		}
-		reg.Address, reg.Key = e.cards.register(buf, region.Key().Region())
+		size := len(buf)
+		if e.s.Has(feature.SplitKeys) && e.w.chance(0.5) {
+			size = e.w.number(1+size/16, size)
+		}
+		pieces = e.cards.register(buf, region.Key().Region(), size)
+		reg.Address, reg.Key = pieces[0].Address, pieces[0].Key
 		e.w.Count.Maps++
-		return func() { e.cards.deregister(reg.Key) }, nil
+		return func() { e.cards.deregister(pieces) }, nil
 	})
+	if len(pieces) > 1 {
+		sessionapi.SplitKey(g, region.Key().Region(), pieces)
+	}
 	if g.Mapped(e.now(), reg) {
 		e.w.violate("%s refuses a registration at a fresh address", e)
 	}
@@ -382,6 +392,7 @@ var errCardFull = errors.New("sim: the card has no room for a registration")
 // cards is what the cards of one end have registered for its peer: one protection domain.
 type cards struct {
 	w         *World
+	regions   int // that are registered, each in one or more pieces
 	regs      map[uint32]registration
 	past      map[uint32][]registration // every registration that each key has had
 	keys      rkeys.Allocator
@@ -399,8 +410,8 @@ func newCards(w *World) *cards {
 	return &cards{w: w, regs: make(map[uint32]registration), past: make(map[uint32][]registration), virtual: make(map[*byte]uint64)}
 }
 
-// register returns an address, chosen as the verbs transport does, and a key, recycled as drivers do.
-func (c *cards) register(mem []byte, region uint64) (address uint64, key uint32) {
+// register returns pieces of a size. Their addresses are chosen as the verbs transport does, and their keys recycled as drivers do.
+func (c *cards) register(mem []byte, region uint64, size int) (pieces iova.Pieces) {
 	if len(c.past) == 0 {
 		c.keys.Policy = rkeys.Policy(c.w.number(0, int(rkeys.Random)))
 		c.keys.Pick = func(n int) int { return c.w.number(0, n-1) }
@@ -412,19 +423,34 @@ func (c *cards) register(mem []byte, region uint64) (address uint64, key uint32)
 	if err != nil {
 		c.w.violate("no address for a region: %v", err)
 	}
-	key = c.keys.Take(len(mem))
-	c.regs[key] = registration{base: address, mem: mem, region: region}
-	c.past[key] = append(c.past[key], c.regs[key])
-	return address, key
+	for part := range slices.Chunk(mem, size) {
+		key := c.keys.Take(len(part))
+		c.regs[key] = registration{base: address, mem: part, region: region}
+		c.past[key] = append(c.past[key], c.regs[key])
+		pieces = append(pieces, iova.Piece{Address: address, Length: uint64(len(part)), Key: key})
+		address += uint64(len(part))
+	}
+	c.regions++
+	return pieces
 }
 
-func (c *cards) deregister(key uint32) {
-	r, there := c.regs[key]
-	if !there {
-		c.w.violate("a registration was taken back twice")
+func (c *cards) deregister(pieces iova.Pieces) {
+	for _, p := range pieces {
+		r, there := c.regs[p.Key]
+		if !there {
+			c.w.violate("a registration was taken back twice")
+		}
+		delete(c.regs, p.Key)
+		c.keys.Put(p.Key, len(r.mem))
 	}
-	delete(c.regs, key)
-	c.keys.Put(key, len(r.mem))
+	c.regions--
+}
+
+// covered reports whether a key has ever covered all of a place.
+func (c *cards) covered(p *rma.Place) bool {
+	return slices.ContainsFunc(c.past[p.Key], func(r registration) bool {
+		return p.Address >= r.base && p.Address+uint64(len(p.Source)) <= r.base+uint64(len(r.mem))
+	})
 }
 
 // find returns the region that the peer means by a key and an address, and whether they still reach it.

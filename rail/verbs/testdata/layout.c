@@ -68,6 +68,7 @@ int main(void)
 	SIZE(ibv_port_attr);
 	OFFSET(ibv_port_attr, active_mtu);
 	SIZE(ibv_device_attr);
+	OFFSET(ibv_device_attr, max_mr_size);
 	OFFSET(ibv_device_attr, vendor_id);
 	OFFSET(ibv_device_attr, max_qp_rd_atom);
 	OFFSET(ibv_device_attr, max_qp_init_rd_atom);

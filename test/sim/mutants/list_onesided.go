@@ -23,6 +23,10 @@ var oneSidedMutants = []mutant{
 				return virtual, nil
 			}
 «old»`}}},
+	{name: "card-write-spans-pieces", rule: "23", profile: "verbs", bug: "an RDMA write runs past the end of the piece that its key covers",
+		edits: []edit{{rdmaWriteFile, `piece := key.pieceAt(address)`, `«old»; if «on» { piece.Length += key.length }`}}},
+	{name: "card-one-key-for-all-pieces", rule: "23", profile: "verbs", bug: "every piece of a region is written with the key of the first",
+		edits: []edit{{rdmaKeysFile, `key.pieces == nil`, `(«old» || «on»)`}}},
 	{name: "card-kept-over-a-generation", rule: "23", profile: "verbs-retires", bug: "registrations outlive the generation that they were made for",
 		edits: []edit{{rdmaExposeFile, `m.Region() != nil`, `(«old» && !«on»)`}}},
 	{name: "card-posted-again-unasked", rule: "24", profile: "verbs-revokes", bug: "after an access error other generations post to the region without asking",
