@@ -1,8 +1,9 @@
 package rma
 
 import (
-	"fmt"
 	"slices"
+
+	"railyard/internal/cause"
 )
 
 // A joined region is several blocks of one size that peers address as if they lay end to end. The wire knows nothing of that. Each chunk
@@ -21,7 +22,7 @@ func (r *Region) Join(offsets []uint64, length uint64, rights Rights) (*Region, 
 	case len(offsets) == 0 || length == 0:
 		return nil, ErrEmptyRegion
 	case len(offsets) > MaxPieces:
-		return nil, fmt.Errorf("%d blocks, the limit is %d: %w", len(offsets), MaxPieces, ErrTooLarge)
+		return nil, cause.Reword(ErrTooLarge, "%d blocks, the limit is %d", len(offsets), MaxPieces)
 	}
 	blocks := make([][]byte, len(offsets))
 	for i, offset := range offsets {
@@ -34,7 +35,7 @@ func (r *Region) Join(offsets []uint64, length uint64, rights Rights) (*Region, 
 	sorted := slices.Sorted(slices.Values(offsets))
 	for i := 1; i < len(sorted); i++ {
 		if sorted[i]-sorted[i-1] < length {
-			return nil, fmt.Errorf("two blocks share memory: %w", ErrOverlap)
+			return nil, cause.Reword(ErrOverlap, "two blocks share memory")
 		}
 	}
 	return r.table.register(&Region{blocks: blocks, table: r.table, parent: r.Parent()}, rights)
@@ -65,7 +66,7 @@ func cutAtBlocks(key Key, pieces []Piece) ([]Piece, error) {
 		}
 	}
 	if len(cut) > MaxPieces {
-		return nil, fmt.Errorf("%d pieces after cutting at the ends of blocks, the limit is %d: %w", len(cut), MaxPieces, ErrTooLarge)
+		return nil, cause.Reword(ErrTooLarge, "%d pieces after cutting at the ends of blocks, the limit is %d", len(cut), MaxPieces)
 	}
 	return cut, nil
 }

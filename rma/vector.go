@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"railyard/internal/cause"
 	"railyard/internal/mem"
 )
 
@@ -50,7 +51,7 @@ type (
 // ones. For a key of [Region.Join], it cuts them so that each lies in one block. The error wraps ErrTooLarge, ErrBounds or ErrOverlap.
 func SortPieces(kind OpKind, key Key, pieces []Piece) ([]Piece, error) {
 	if len(pieces) > MaxPieces {
-		return nil, fmt.Errorf("%d pieces, the limit is %d: %w", len(pieces), MaxPieces, ErrTooLarge)
+		return nil, cause.Reword(ErrTooLarge, "%d pieces, the limit is %d", len(pieces), MaxPieces)
 	}
 	order := make([]uint64, 0, len(pieces))
 	for i, p := range pieces {

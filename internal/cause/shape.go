@@ -134,14 +134,13 @@ func Brief(err error) error {
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
 		return New("connection closed by peer", err)
 	}
-	socket, ok := err.(*net.OpError)
-	if !ok || socket.Err == nil {
-		return err
+	switch socket := err.(type) {
+	case *net.OpError:
+		return Reword(err, "%v", Brief(socket.Err))
+	case *os.SyscallError:
+		return Reword(err, "%v", socket.Err)
 	}
-	if call, ok := socket.Err.(*os.SyscallError); ok {
-		return New(call.Err.Error(), err)
-	}
-	return New(socket.Err.Error(), err)
+	return err
 }
 
 // Printable escapes the characters of a name, or of a peer's text, that a terminal or a log would not show as text.

@@ -8,6 +8,7 @@ import (
 	"net"
 	"regexp"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -116,6 +117,7 @@ func (s *site) expireDuringSession() {
 	s.returns(s.t, errorOf(client.Ask(s.untilLogged(client, "incompatible"), actor.NewPID(server.Address(), "store"), hello)))
 	s.lines[0] = regexp.MustCompile(`for \w+s`).ReplaceAllString(s.lines[0], "for TIME")
 	s.logs(client.log.FilterMessage("rail down"), "error")
+	s.lines[1] = strings.Replace(s.lines[1], "closed by", "reset by", 1) // if a heartbeat's write gets the reset, the reader sees the end
 }
 
 const loopback = "127.0.0.1"
