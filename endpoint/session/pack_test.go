@@ -184,3 +184,15 @@ func TestReplyMustFitItsGet(t *testing.T) {
 		require.ErrorIs(t, err, ErrProtocol)
 	}
 }
+
+func TestListOfABackgroundGetYields(t *testing.T) {
+	p, region := newUnlockedPair(t, 8<<10, false, feature.All())
+	get := &Op{Kind: Get, background: true}
+	get.SetPieces(spaced(make([]byte, 4<<10), 100))
+	p.start(get, region)
+	p.oneWay(0)
+	replies := p.s[1].gets.replies()
+	require.Len(t, replies, 1)
+	require.True(t, replies[0].flowKey().background)
+	require.NoError(t, p.outcome(get))
+}
