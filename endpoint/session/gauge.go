@@ -40,6 +40,7 @@ type flightGauge struct {
 	delay    time.Duration // the least of recent, which ignores a single hiccup
 	recent   [3]time.Duration
 	samples  int
+	crowded  int // how many of the latest pings in a row went behind our own messages or medium operations
 	emptying bool
 	ping     uint64  // the number of the ping that measures delay; 0: none
 	rounds   int     // since the lane was last emptied
@@ -109,6 +110,7 @@ func (m *flightGauge) acked(g *Generation, n uint64) {
 	if r.full {
 		m.bunched += (float64(n-min(n, r.chunk)) - m.bunched) / bunchesAveraged
 		m.reviewDelay(r.gauged, took, g.lane.Rate)
+		m.emptying = m.emptying || r.gauged && m.rounds >= emptySoon && m.inflated() && !g.crowded()
 	}
 }
 
@@ -129,6 +131,24 @@ func (m *flightGauge) doubtful(rate float64) bool {
 		return true
 	}
 	return m.samples > 0 && m.recent[(m.samples-1)%len(m.recent)] > time.Duration(headroom*float64(m.delay))+queueSlack
+}
+
+// inflated reports whether every recent sample includes a queue of our own. It is then measured again as soon as that queue is gone.
+func (m *flightGauge) inflated() bool {
+	return m.samples > 0 && m.crowded >= min(m.samples, len(m.recent))
+}
+
+// crowded reports whether a ping would queue behind data that the gauge does not limit.
+func (g *Generation) crowded() bool {
+	return float64(g.out.inFlight)-float64(g.gauged()) > max(shortQueue(g.lane.Rate, g.lane.MinRoundTrip), inlineOp)
+}
+
+// noteQueue precedes emptied, with the result of Generation.crowded.
+func (m *flightGauge) noteQueue(crowded bool) {
+	m.crowded++
+	if !crowded {
+		m.crowded = 0
+	}
 }
 
 // emptied resumes sending behind the given ping.
