@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
 	"railyard/internal/support/testenv"
@@ -159,5 +160,23 @@ func TestOnlySmallWritesShortenAStreamsQueues(t *testing.T) {
 		}
 		inFlightTime(t, c, rate, request)
 		assert.Less(t, inFlightTime(t, c, rate, request), 2*time.Millisecond)
+	})
+}
+
+func TestSaturatedStreamsKeepLongQueues(t *testing.T) {
+	const rate = 50e6
+	bubble.Test(t, func(t *testing.T) {
+		c := actorstest.New(t, 2, actorstest.Links(100*time.Microsecond, rate),
+			actorstest.Configure(func(_ int, cfg *actors.Config) { cfg.StreamWindow = 512 << 10 }))
+		for i := range 8 {
+			bulk := dialServed(t, c, strconv.Itoa(i), func(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) })
+			go func() {
+				for data, err := make([]byte, 32<<10), error(nil); err == nil; {
+					_, err = bulk.Write(data)
+				}
+			}()
+		}
+		time.Sleep(1500 * time.Millisecond)
+		assert.Greater(t, inFlightTime(t, c, rate, func() {}), 4*time.Millisecond)
 	})
 }

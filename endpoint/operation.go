@@ -108,6 +108,9 @@ func (e *Endpoint) newOperation(c *rma.OpConfig) (*operation, error) {
 	}
 	(*outbound.Receipt)(m.Receipt).Sign(e.outbox)
 	o.s = &session.Op{Notify: n}
+	if end, ok := opts.NotifyPID.(outbound.StreamEnd); ok && end.Saturated {
+		sessionapi.MarkSaturated(o.s)
+	}
 	return o, nil
 }
 

@@ -14,6 +14,7 @@ const (
 
 func init() {
 	sessionapi.MarkBackground = func(o sessionapi.Op) { o.(*Op).background = true }
+	sessionapi.MarkSaturated = func(o sessionapi.Op) { o.(*Op).saturated = true }
 }
 
 // appendGetRequest encodes the request of a get. A peer without the feature would reject the flag.

@@ -13,7 +13,7 @@ type Message struct {
 	Target, Sender, Type *Name // Sender may be nil
 	// System marks messages such as watch and stop. They need no credit, so a full window never delays them.
 	System bool
-	// Stream marks a stream's data. As a System message it is a small write, whose latency matters like that of a request. As the
+	// Stream marks a stream's data. As a System message it is a write whose latency matters like that of a request. As the
 	// notification of a put it says that the put is bulk data, however small.
 	Stream  bool
 	Headers []byte
@@ -76,9 +76,10 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 		return cause.Reword(rma.ErrWindowFull, "no credit: %d bytes are in flight to the peer", s.credit.inFlight(s.cfg.PeerWindow))
 	}
 	switch {
-	case len(m.Payload) <= inlineOp && (!m.System || m.Stream):
+	case m.System && !m.Stream:
+	case len(m.Payload) <= inlineOp:
 		s.activity.noteSmall(now, s.channels.bucketOf(m.Target))
-	case len(m.Payload) > inlineOp && len(m.Payload) <= wire.MaxInline && s.bulkWaits(m.Target): // for larger ones, see Generation.enqueue
+	case len(m.Payload) <= wire.MaxInline && s.bulkWaits(m.Target): // for larger ones, see Generation.enqueue
 		s.activity.noteContended(now)
 	}
 	var out outgoing // set field by field: a composite literal would be built and then copied, which stalls the CPU

@@ -17,8 +17,8 @@ type Message struct {
 	Headers, Payload     []byte
 	// System messages need no credit.
 	System bool
-	// SmallWrite marks a System message that carries a small write to a stream.
-	SmallWrite bool
+	// Urgent marks a System message with data of a stream whose delay matters: a small write, or one that found the window open.
+	Urgent bool
 	// Lent means that Payload is one of the session's large buffers, which the sender gives up.
 	Lent bool
 	Wait WaitMode
@@ -28,6 +28,19 @@ type Message struct {
 
 // StreamType is the type of the messages and notifications that streams send.
 const StreamType = "railyard.Stream"
+
+// StreamEnd names the other end of a stream for rma.Notify.
+type StreamEnd struct {
+	ID string
+	// Saturated says that the stream keeps its window full, so that the put's delay does not matter.
+	Saturated bool
+}
+
+// GetAddress implements rma.PID; the notification goes with the put.
+func (StreamEnd) GetAddress() string { return "" }
+
+// GetId implements rma.PID.
+func (e StreamEnd) GetId() string { return e.ID }
 
 // Cost returns how many bytes of the peer's window the message takes.
 func (m *Message) Cost() uint64 {
@@ -47,7 +60,7 @@ func (m *Message) encode(now time.Duration, o *Outbox, msg *session.Message) {
 	if m.Sender.Cache != nil {
 		msg.Sender = m.Sender.resolve(now, o, len(m.Payload))
 	}
-	msg.System, msg.Stream, msg.Lent = m.System, m.SmallWrite, m.Lent
+	msg.System, msg.Stream, msg.Lent = m.System, m.Urgent, m.Lent
 	msg.Headers = m.Headers
 	msg.Payload = m.Payload
 }

@@ -68,3 +68,6 @@ var Answered func(Generation) bool
 // SplitKey gives the keys of a region that is exposed in several pieces. Generation.Mapped follows, under the same lock. It needs the
 // feature "split-keys". Package session sets it.
 var SplitKey func(g Generation, region uint64, pieces iova.Pieces)
+
+// MarkSaturated marks a put of a stream that keeps its window full. Package session sets it, as it does Of.
+var MarkSaturated func(Op)

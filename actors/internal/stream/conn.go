@@ -80,6 +80,7 @@ func (s *stream) join(f *frame) {
 	s.opened, s.target = true, streamPrefix+strconv.FormatUint(f.id, 36)
 	s.out.window, s.out.limit = f.n, s.firstLimit(f)
 	s.out.mayAsk = s.out.limit < s.out.window
+	s.out.growing = s.out.mayAsk
 	s.to = outbound.NewNameOnce(s.target)
 	s.wake()
 }

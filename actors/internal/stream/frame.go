@@ -80,7 +80,7 @@ type frame struct {
 	kind       frameKind
 	pos, id, n uint64
 	body       []byte
-	smallWrite bool // body is not part of a large write; this is not encoded
+	urgent     bool // see outbound.Message; this is not encoded
 }
 
 var errBadFrame = errors.New("actors: malformed stream frame")

@@ -18,7 +18,7 @@ func (s *stream) send(f *frame) error {
 	m := messages.Get().(*outbound.Message)
 	payload := f.append(m.Payload[:0])
 	*m = outbound.Message{Payload: payload, Target: s.to, Type: s.typ, System: true,
-		SmallWrite: f.smallWrite}
+		Urgent: f.urgent}
 	if len(f.body) >= bulkFrom {
 		m.Wait = outbound.Blocking
 	}

@@ -158,6 +158,7 @@ func (s *stream) applyWindow(f *frame) (*frame, error) {
 	case frameLimit:
 		if f.n > o.limit { // two goroutines send these, so they can overtake each other
 			o.limit, o.mayAsk = f.n, f.id < o.window
+			o.growing = o.mayAsk
 		}
 	case frameBlocked:
 		before := r.window

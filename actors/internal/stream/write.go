@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"net"
 	"os"
+	"time"
 
 	"railyard/rma"
 )
@@ -13,12 +14,14 @@ import (
 //
 // Owner: stream.mu. Invariant: sent + returned <= limit.
 type sender struct {
-	window   uint64 // the other end's maximum
-	pos      uint64 // of the next byte
-	sent     uint64 // credit used, in total
-	limit    uint64 // credit given, in total
-	returned uint64 // credit given back unused, in total
-	mayAsk   bool   // the window is below its maximum, and frameBlocked has not been sent for this limit
+	window   uint64    // the other end's maximum
+	pos      uint64    // of the next byte
+	sent     uint64    // credit used, in total
+	limit    uint64    // credit given, in total
+	returned uint64    // credit given back unused, in total
+	mayAsk   bool      // the window is below its maximum, and frameBlocked has not been sent for this limit
+	growing  bool      // the window is below its maximum
+	fullAt   time.Time // when a write last waited for the maximum window
 	fin      bool
 	ring     rma.Key // zero until the other end has lent one
 	asked    bool    // for a ring
@@ -26,6 +29,17 @@ type sender struct {
 }
 
 func (o *sender) credit() uint64 { return o.limit - o.sent - o.returned }
+
+// saturatedFor is how long a stream counts as bulk after it has filled its window.
+const saturatedFor = time.Second
+
+// saturated reports whether the writer keeps the window full. Its bytes then wait behind its own, so shorter queues on the rails would
+// cost CPU time and gain it nothing.
+func (s *stream) saturated() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !s.out.fullAt.IsZero() && time.Since(s.out.fullAt) < saturatedFor
+}
 
 // resetError returns the error of a stream that the other end has reset. If that end has closed it, a writer can test for either.
 func (o *sender) resetError() error {
@@ -95,7 +109,7 @@ func (s *stream) writePiece(b []byte, small bool) (int, error) {
 	if bulk {
 		s.turn.charge(&s.place, n)
 	}
-	if err := s.send(&frame{kind: frameData, pos: pos, body: b[:n], smallWrite: small}); err != nil {
+	if err := s.send(&frame{kind: frameData, pos: pos, body: b[:n], urgent: small || n >= bulkFrom && !s.saturated()}); err != nil {
 		s.abort(err)
 		return 0, err
 	}
@@ -131,6 +145,9 @@ func (s *stream) awaitCredit() (uint64, error) {
 			s.tell(&frame{kind: frameBlocked})
 			s.mu.Lock()
 			continue
+		}
+		if !s.out.growing {
+			s.out.fullAt = time.Now()
 		}
 		if err := s.pause(&s.writeBy); err != nil {
 			return 0, err

@@ -21,7 +21,7 @@ import (
 func main() {
 	only := flag.String("only", "", "try only this constant, or those whose tests are in this directory")
 	flag.Parse()
-	rows := slices.DeleteFunc(slices.Clone(table), func(w witness) bool { return *only != "" && w.constant != *only && w.dir != *only })
+	rows := slices.DeleteFunc(witnesses(), func(w witness) bool { return *only != "" && w.constant != *only && w.dir != *only })
 	if len(rows) == 0 || flag.NArg() > 0 {
 		log.Fatal("-only must name a constant or a directory of the table, and there are no other arguments")
 	}
@@ -64,7 +64,7 @@ func parseScheduler(root string, set *token.FileSet) ([]*ast.File, error) {
 	return files, nil
 }
 
-// definitions returns the scheduler's constants, except for enumerations.
+// definitions returns the scheduler's constants, except for enumerations, and the rules.
 func definitions(root string) (map[string]definition, error) {
 	found, set := make(map[string]definition), token.NewFileSet()
 	files, err := parseScheduler(root, set)
@@ -88,7 +88,23 @@ func definitions(root string) (map[string]definition, error) {
 			}
 		}
 	}
-	return found, nil
+	return found, locateRules(root, found)
+}
+
+func locateRules(root string, found map[string]definition) error {
+	for _, r := range rules {
+		name := filepath.Join(root, r.file)
+		text, err := os.ReadFile(name)
+		if err != nil {
+			return err
+		}
+		if n := bytes.Count(text, []byte(r.constant)); n != 1 {
+			return fmt.Errorf("%s has %q %d times", r.file, r.constant, n)
+		}
+		from := bytes.Index(text, []byte(r.constant))
+		found[r.constant] = definition{name, from, from + len(r.constant)}
+	}
+	return nil
 }
 
 // try returns nil if the test passes with the constant, and fails without it. A panic or a failed build does not count.

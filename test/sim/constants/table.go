@@ -1,5 +1,9 @@
 package main
 
+import (
+	"slices"
+)
+
 // The packages that hold the tests.
 const (
 	sched    = "internal/sched"
@@ -103,4 +107,26 @@ var table = []witness{
 	// scheduler.go
 	{"rttSlack", "rttNoise", sched, "TestOneSlowFirstPingDoesNotMoveLightTraffic"},
 	{"pingLegs", "1", sched, "TestRequestsDoNotFleeFromTheDelayThatTheyCause"},
+}
+
+// rule is a witness for a rule of steering that has no constant. Its field constant has the rule's text, which occurs once in file.
+type rule struct {
+	file string
+	witness
+}
+
+var rules = []rule{
+	{"internal/sched/scheduler.go", witness{"wait <= 0 ||", "true ||", "actors", "TestPauseOfAFastRailMovesNoBurstToAThinOne"}},
+	{"internal/sched/estimate.go", witness{"max(r.startWait-r.ackWait, 0)", "0", sched, "TestBunchedAcksDoNotRaiseTheRate"}},
+	{"endpoint/session/gauge.go", witness{"m.inflated()", "false", "test/sim/sharing", "TestAnInflatedDelayIsMeasuredAgain"}},
+	{"endpoint/session/dispatch.go", witness{"o.saturated", "false", "actors", "TestSaturatedStreamsKeepLongQueues"}},
+}
+
+// witnesses returns those of the constants and of the rules.
+func witnesses() []witness {
+	all := slices.Clone(table)
+	for _, r := range rules {
+		all = append(all, r.witness)
+	}
+	return all
 }

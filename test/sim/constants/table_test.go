@@ -20,7 +20,7 @@ func TestEachConstantHasAWitness(t *testing.T) {
 	defined, err := definitions(root)
 	require.NoError(t, err)
 	var listed []string
-	for _, w := range table {
+	for _, w := range witnesses() {
 		listed = append(listed, w.constant)
 		files, err := filepath.Glob(filepath.Join(root, w.dir, "*_test.go"))
 		require.NoError(t, err)
