@@ -78,9 +78,28 @@ func cutString(data []byte) (s string, rest []byte, ok bool) {
 	return string(data[4:end]), data[end:], true
 }
 
+// A query for one segment first maps firstSpan bytes, and then spanGrowth times as many until the segment ends.
+const (
+	firstSpan  = 1 << 20
+	spanGrowth = 16
+)
+
+// mapRange returns at least the segments that a query wants. QEMU asks for one at a time, each time with a length of up to 2 GiB, so the
+// work must follow the size of that segment and not of the range.
+func mapRange(ctx context.Context, m Mapper, q request) ([]Segment, error) {
+	offset := int64(q.offset)
+	for span := int64(firstSpan); span < int64(q.length) && q.flags&flagReqOne != 0; span *= spanGrowth {
+		segments, err := m.Map(ctx, offset, span)
+		if err != nil || len(segments) == 0 || segments[0].Length < span {
+			return segments, err
+		}
+	}
+	return m.Map(ctx, offset, int64(q.length))
+}
+
 // blockStatus stores the payload of the reply to NBD_CMD_BLOCK_STATUS.
 func (c *conn) blockStatus(q request, payload *[]byte) error {
-	segments, err := c.device(c.hub).(Mapper).Map(c.life, int64(q.offset), int64(q.length))
+	segments, err := mapRange(c.life, c.device(c.hub).(Mapper), q)
 	if err != nil {
 		return err
 	}
