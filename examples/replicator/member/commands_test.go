@@ -126,3 +126,17 @@ func testDamageOnEveryMember(t *testing.T) {
 		}
 	}
 }
+
+func TestRotUnderATrimOfUnwrittenSpaceIsRepaired(t *testing.T) {
+	virtually(t, func(t *testing.T) {
+		c, p, a, _ := newVolume(t)
+		p.rot(100)
+		a.rot(200)
+		require.NoError(t, p.Write(c.ctx, replica.Write{Length: volumeSize, Zero: true, Durable: true}))
+		c.reads(100, 0)
+		_, err := p.Compare(c.ctx, nil)
+		require.NoError(t, err)
+		p.holds(100, 0)
+		a.holds(200, 0)
+	})
+}

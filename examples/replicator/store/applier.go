@@ -20,15 +20,19 @@ func (s *Store) applyLog() {
 		if failed != nil {
 			return // what is durable is replayed
 		}
+		if drained {
+			s.upkeep.beginStop()
+		}
 		busy, err := s.applySome(batch)
 		if err == nil && !busy && drained {
+			s.warnOfStale()
 			err = s.checkpoint()
 		}
 		switch {
 		case err != nil:
 			s.fail(fmt.Errorf("%w: %w", ErrFailed, err))
 			return
-		case len(batch) > 0 && !drained && !s.image.backlog.empty(): // zeroing keeps the disk from the log, so writers get a turn
+		case len(batch) > 0 && !drained && s.zeroingDue(): // zeroing keeps the disk from the log, so writers get a turn
 			s.lull.Reset(linger)
 			s.rest()
 		case busy:
@@ -50,11 +54,11 @@ func (s *Store) applySome(batch []*frame) (busy bool, err error) {
 	if len(batch) > 0 {
 		err = s.applyBatch(batch)
 	}
-	if err != nil || s.image.backlog.empty() {
+	if err != nil || !s.zeroingDue() {
 		return len(batch) > 0, err
 	}
-	err = s.persist(func() error { return s.image.zeroStale(s.touch) })
-	if err == nil && len(s.image.backlog.zeroed) >= mostZeroed {
+	s.zeroNext()
+	if len(s.image.backlog.zeroed) >= mostZeroed {
 		err = s.checkpoint()
 	}
 	return true, err
@@ -68,6 +72,8 @@ func (s *Store) rest() {
 	select {
 	case <-s.hurry:
 	case <-s.lull.C:
+	case <-s.upkeep.retry:
+		s.upkeep.retry = nil
 	}
 	s.gathering.Store(false) // first: for what comes from here on it runs again
 }
@@ -136,11 +142,6 @@ func (s *Store) applyFrame(f *frame) error {
 	}
 	if err := s.persist(func() error { return s.image.writeFrame(f) }); err != nil {
 		return err
-	}
-	for f.kind == kindZero && f.applied < f.length {
-		if err := s.persist(func() error { return s.image.sweepNext(f) }); err != nil {
-			return err
-		}
 	}
 	s.image.retire(f, s.touch)
 	return nil

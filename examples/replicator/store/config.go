@@ -65,6 +65,9 @@ type Config struct {
 	MayHaveGrown bool // accept a Size above the stored one, which stays in force until Grow
 	// Watch, if set, times the store's I/O. A write or sync that fails is then repeated until it succeeds, instead of causing ErrFailed.
 	Watch *diskwatch.Watch
+
+	// Postponed, if set, is told why trimmed blocks are not being zeroed in the image. They read as zero all the same.
+	Postponed func(error)
 }
 
 func (c Config) complete() (Config, error) {

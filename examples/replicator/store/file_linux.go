@@ -78,14 +78,6 @@ func (f file) Zero(offset, length int64) error {
 	return err
 }
 
-// sweep implements sweeper. The file system has nothing to do where it has no data.
-func (f file) sweep(offset, length int64) error {
-	if err := syscall.Fallocate(int(f.Fd()), keepSize|zeroRange, offset, length); !errors.Is(err, syscall.EOPNOTSUPP) {
-		return err
-	}
-	return nil
-}
-
 // readUncached implements uncached. Direct I/O first writes the cached block back, and leaves an error of that for Sync to report too.
 func (f file) readUncached(at int64) ([]byte, error) {
 	direct, err := os.OpenFile(fmt.Sprint("/proc/self/fd/", f.Fd()), os.O_RDONLY|syscall.O_DIRECT, 0)

@@ -138,8 +138,6 @@ type frame struct {
 	memory *[]byte  // that data has of its own, to be given back; nil: it is the caller's, who waits until everything is done
 	blocks []uint32 // crc32c of data's part in each block of the image
 	end    uint64   // the position behind it
-
-	applied int64 // of a trim: bytes from offset on that sweepNext is done with
 }
 
 // newFrame makes a frame of an entry and its data. Where there is not one checksum for each block, they are made here.

@@ -13,7 +13,7 @@ import (
 //	80 zero blocks  82 damaged blocks  84 unchecked blocks  86 stale blocks (bitmaps; always 0 in version 1)
 //	88 the stamp (first entry only)
 //
-// Releases up to v0.7.0 ignore the stale blocks, and take them for corrupt. A store that was closed has none.
+// Releases up to v0.7.0 ignore the stale blocks, and take them for corrupt. Close leaves none, unless it warns.
 //
 // An all-zero entry describes an extent that was never written.
 

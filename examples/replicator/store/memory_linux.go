@@ -63,21 +63,6 @@ func (m *memory) Zero(offset, length int64) error {
 	return err
 }
 
-// sweep implements sweeper. Pages that were never touched count as holes.
-func (m *memory) sweep(offset, length int64) error {
-	for end := offset + length; offset < end; {
-		from, to := m.nextData(offset)
-		if from >= end {
-			break
-		}
-		offset = min(to, end)
-		if err := m.Zero(from, offset-from); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // Sync implements File: the bytes are as durable as they will ever be.
 func (*memory) Sync() error { return nil }
 

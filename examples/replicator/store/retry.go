@@ -61,7 +61,7 @@ func (s *Store) rewriteImage() error {
 		defer s.image.stripes[i].Unlock()
 	}
 	for _, r := range s.image.backlog.zeroed { // what was written there later is in the log
-		if err := s.image.zero(r); err != nil {
+		if err := s.image.rezero(r, s.touch); err != nil {
 			return err
 		}
 	}
@@ -71,13 +71,24 @@ func (s *Store) rewriteImage() error {
 			return err
 		}
 		if e.length > 0 {
-			if err := s.image.write(piece{newFrame(e, data, nil), e.offset, e.offset + e.length}); err != nil {
+			if err := s.rewriteFrame(newFrame(e, data, nil)); err != nil {
 				return err
 			}
 		}
 		at = s.after(&e)
 	}
 	return nil
+}
+
+func (s *Store) rewriteFrame(f *frame) error {
+	end := f.offset + f.length
+	if !f.zeroes() {
+		return s.image.write(piece{f, f.offset, end})
+	}
+	if err := s.image.trimEdges(f); err != nil {
+		return err
+	}
+	return s.image.rezero(byteRange{(f.offset + Block - 1) &^ (Block - 1), end &^ (Block - 1)}, s.touch)
 }
 
 // after returns the position that follows an entry of the log.

@@ -252,8 +252,6 @@ func TestTrimOfUnwrittenExtentsCostsNoMemory(t *testing.T) {
 	s := open(t, cfg)
 	add(t, s, record(1, 3*Extent, content(Block, 1)))
 	settle(t, s)
-	patch(t, cfg.Disk.(Dir).path("image"), 100*Extent, []byte("rot"))
-	assert.Subset(t, s.Occupied(), []int64{3, 100})
 	add(t, s, Record{Epoch: 1, Sequence: 2, Offset: sector, Length: cfg.Size - sector, Zero: true})
 	for range 2 {
 		settle(t, s)

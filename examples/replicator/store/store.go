@@ -60,6 +60,7 @@ type Store struct {
 
 	retries         bool // set by Open: writes are repeated until they succeed
 	imageSyncFailed bool // Owner: the applier
+	upkeep          upkeep
 
 	growMu    sync.Mutex
 	allocated int64 // Owner: growMu; the size that the files have room for

@@ -9,7 +9,7 @@ import (
 
 // A trim takes one sector of the log, but may keep the file system busy for minutes. So it only changes the index, which marks the
 // blocks that held data as stale: they read as zero, whatever the file has. The applier then zeroes them a run at a time, between
-// the writes that have come meanwhile. A write to a stale block saves that work, and Close finishes it.
+// the writes that have come meanwhile. A write to a stale block saves that work. Nothing depends on it (upkeep.go).
 
 // One call of the file system locks the file, and costs more with each byte and with each separate piece of data.
 const (
@@ -17,8 +17,7 @@ const (
 	mostPieces  = 64       // of stale blocks in a run
 	longestGap  = 1 << 20  // bytes between two of them
 
-	longestSweep = 1 << 30 // bytes that were never written
-	mostZeroed   = 4096    // runs between two checkpoints
+	mostZeroed = 4096 // runs between two checkpoints
 )
 
 // backlog finds the stale blocks, in passes from the start of the image to its end. Owner: Open, then the applier.
@@ -147,38 +146,34 @@ func (m *image) trimEdges(f *frame) error {
 	return nil
 }
 
-// sweeper is a File that can zero a range which should be zero already. It does so only where that costs next to nothing.
-type sweeper interface {
-	sweep(offset, length int64) error
-}
-
-// sweepNext zeroes the next run of a trim's extents that were never written, in case the file has rotted there. They have no entry
-// that could say so.
-func (m *image) sweepNext(f *frame) error {
-	from, end := f.offset+f.applied, f.offset+f.length
-	file, ok := m.file.(sweeper)
-	for from < end && (!ok || !m.unwritten(from/Extent)) {
-		from = min(end, (from/Extent+1)*Extent)
-	}
-	to := from
-	for to < min(end, from+longestSweep) && m.unwritten(to/Extent) {
-		to = min(end, (to/Extent+1)*Extent)
-	}
-	if from < to {
-		if err := file.sweep(from, to-from); err != nil {
-			return fmt.Errorf("store: zeroing the hole at %d: %w", from, err)
+// rezero repeats the zeroing of whole blocks that a failed sync has discarded. Those that have been written since are zeroed at once,
+// because the log has only a part of some. The others become stale again.
+func (m *image) rezero(r byteRange, touched func(e int64)) error {
+	return split(r.from, r.to-r.from, func(e, from, to int64) error {
+		written := m.markStale(e, blockBits(from, int(to-from)), touched)
+		for at := from; at < to && written != 0; at += Block {
+			if written&blockBit(at) == 0 {
+				continue
+			}
+			if _, err := m.file.WriteAt(zeroBlock[:], at); err != nil {
+				return fmt.Errorf("store: zeroing the block at %d: %w", at, err)
+			}
 		}
-	}
-	f.applied = to - f.offset
-	return nil
+		return nil
+	})
 }
 
-func (m *image) unwritten(e int64) bool {
-	if m.extents.lookup(e) == nil {
-		return true
-	}
+// markStale marks those of an extent's blocks that are zero, and returns the others. It skips an extent that was never written.
+func (m *image) markStale(e int64, blocks uint16, touched func(e int64)) (written uint16) {
 	s := m.stripe(e)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return m.extents.unwritten(e)
+	if m.extents.unwritten(e) {
+		return 0
+	}
+	x := m.extents.edit(e)
+	x.stale |= blocks & x.zero
+	m.backlog.add(e)
+	touched(e)
+	return blocks &^ x.zero
 }

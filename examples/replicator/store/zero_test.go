@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -19,6 +20,9 @@ type slowZero struct {
 	*testDisk
 	mu    sync.Mutex
 	calls []byteRange
+
+	full      atomic.Bool // zeroing fails
+	postponed []error
 }
 
 type slowZeroFile struct {
@@ -33,6 +37,9 @@ func (d *slowZero) Open(name string, size int64) (File, bool, error) {
 
 func (f slowZeroFile) Zero(offset, length int64) error {
 	time.Sleep(time.Second)
+	if f.disk.full.Load() {
+		return syscall.ENOSPC
+	}
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
 	f.disk.calls = append(f.disk.calls, byteRange{offset, offset + length})
@@ -42,7 +49,8 @@ func (f slowZeroFile) Zero(offset, length int64) error {
 // scattered returns a store that has data in every other block, in so many pieces.
 func scattered(t *testing.T, pieces int64) (*Store, *slowZero) {
 	d := &slowZero{testDisk: newDisk()}
-	s := open(t, Config{Disk: d, Volume: 3, Size: 2 * pieces * Block, Log: minLog, Watch: new(diskwatch.Watch)})
+	s := open(t, Config{Disk: d, Volume: 3, Size: 2 * pieces * Block, Log: minLog, Watch: new(diskwatch.Watch),
+		Postponed: func(err error) { d.postponed = append(d.postponed, err) }})
 	for i := range pieces {
 		write(t, s, 2*i*Block, content(Block, 1))
 	}
@@ -75,6 +83,7 @@ func TestWritesPassALongTrim(t *testing.T) {
 		}
 		assert.True(t, bytes.Equal(want, read(t, s, 0, len(want))))
 		require.NoError(t, s.Scrub(t.Context(), func(e CorruptError) { t.Error(&e) }))
+		time.Sleep(runs*time.Second - stopZeroing)
 		require.NoError(t, s.Close())
 		assert.True(t, bytes.Equal(want, d.files["image"].durable), "after a clean stop the image is plain")
 	})
@@ -141,6 +150,7 @@ func TestZeroingIsRepeatedAfterAFailedSync(t *testing.T) {
 		for range 2 * minLog / Extent {
 			write(t, s, 0, content(Extent, 3))
 		}
+		time.Sleep(time.Minute)
 		require.NoError(t, s.Close())
 		require.True(t, failed)
 		assert.True(t, isZero(d.files["image"].durable[Extent:]))
@@ -161,4 +171,70 @@ func TestOpensAStoreWithStaleBlocks(t *testing.T) {
 		require.NoError(t, s.Close())
 		assert.True(t, bytes.Equal(want, d.files["image"].durable))
 	}
+}
+
+func TestRotUnderATrimOfUnwrittenSpaceIsFound(t *testing.T) {
+	cfg := small(Dir(t.TempDir()))
+	s := open(t, cfg)
+	patch(t, cfg.Disk.(Dir).path("image"), 2*Extent, []byte("rot"))
+	trim(t, s, 0, s.Size())
+	settle(t, s)
+	require.ErrorIs(t, s.Read(make([]byte, Block), 2*Extent), ErrCorrupt)
+	var found []CorruptError
+	require.NoError(t, s.Scrub(t.Context(), func(e CorruptError) { found = append(found, e) }))
+	assert.Equal(t, []CorruptError{{2 * Extent}}, found)
+	require.NoError(t, s.Close())
+}
+
+// A copy-on-write file system needs room to zero a range. Neither writes, nor the repair of a failed sync, nor a restart wait for that.
+func TestZeroingWithoutRoomHoldsUpNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, d := scattered(t, 4*mostPieces)
+		d.full.Store(true)
+		want := make([]byte, s.Size())
+		trim(t, s, 0, s.Size())
+		write(t, s, 2*Extent+sector, content(sector, 4))
+		copy(want[2*Extent+sector:], content(sector, 4))
+		var failed atomic.Bool
+		d.setFault(func(name, what string) error {
+			if name != "image" || what != "sync" || failed.Swap(true) {
+				return nil
+			}
+			clear(d.files[name].between)
+			return syscall.EIO
+		})
+		for range 2 * minLog / Extent {
+			write(t, s, 0, content(Extent, 2))
+		}
+		copy(want, content(Extent, 2))
+		require.NoError(t, s.Close())
+		require.ErrorIs(t, d.postponed[0], syscall.ENOSPC)
+
+		s = open(t, s.cfg)
+		assert.True(t, bytes.Equal(want, read(t, s, 0, len(want))))
+		time.Sleep(zeroPause / 2)
+		d.full.Store(false)
+		time.Sleep(zeroPause)
+		synctest.Wait()
+		assert.True(t, bytes.Equal(want, d.files["image"].now), "it is done once there is room")
+		require.NoError(t, s.Close())
+	})
+}
+
+func TestStopAfterALongTrimIsBrief(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, d := scattered(t, 40*mostPieces)
+		trim(t, s, 0, s.Size())
+		began := time.Now()
+		require.NoError(t, s.Close())
+		assert.Less(t, time.Since(began), 15*time.Second)
+		assert.Equal(t, []error{errStale}, d.postponed)
+
+		s = open(t, s.cfg)
+		assert.True(t, isZero(read(t, s, 0, int(s.Size()))))
+		time.Sleep(time.Minute)
+		require.NoError(t, s.Close())
+		assert.True(t, isZero(d.files["image"].durable))
+		assert.Len(t, d.postponed, 1)
+	})
 }
