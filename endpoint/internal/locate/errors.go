@@ -23,12 +23,9 @@ var ErrDeclined = fmt.Errorf("%w", errNoHandshake)
 
 // greetingError returns the error of an attempt that has connected, and then failed.
 func greetingError(err error) error {
-	switch {
-	case isTimeout(err):
+	if isTimeout(err) {
 		return cause.New("the port accepts connections but does not greet as a rail does "+
 			"(is it the admin port, another program, or a frozen process?)", errNoHandshake, err)
-	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
-		return cause.Mark(fmt.Errorf("%w (is the peer starting, or behind a proxy?)", err), ErrDeclined)
 	}
 	return cause.Mark(err, ErrDeclined)
 }
@@ -87,6 +84,9 @@ func briefCause(err error) string {
 		if errors.Is(err, errno) {
 			return errno.Error()
 		}
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+		return "connection closed before the handshake (is the peer starting, or behind a proxy?)"
 	}
 	if isTimeout(err) && !errors.Is(err, errNoHandshake) {
 		return "no response"
