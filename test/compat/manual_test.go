@@ -148,6 +148,12 @@ func TestInstallAndRunTheOtherPrograms(t *testing.T) {
 	server.interrupt()
 }
 
+func TestInstallAndMoveAFile(t *testing.T) {
+	r := newReader(t, "docs/guides/files.md")
+	r.sh(newReader(t, "docs/operations/security.md").blocks("sh")[0])
+	require.Regexp(t, `(?s)has committed.*has committed.*identical`, r.sh(r.blocks("sh")[0]))
+}
+
 // programWithOutput matches a Go block that begins with its file's name, and the text block that follows it.
 var programWithOutput = regexp.MustCompile("(?m)^```go\n(// (\\w+\\.go)\n(?:(?:[^`\n].*)?\n)*)```\n\n```text\n((?s:.*?))^```")
 
