@@ -64,11 +64,16 @@ func (m *Manager) Probed(now time.Duration, p Path, result Result) {
 
 // probe picks the probes to send now, those that have waited longest first.
 func (r *round) probe() {
-	if len(r.Start) > 0 && !r.outage || r.outage && r.before(r.outageSince+lossGrace) {
+	var helps func(*candidate) bool
+	switch {
+	case r.outage && !r.before(r.outageSince+lossGrace):
+		helps = r.helpsInOutage
+	case len(r.Start) > 0 || r.outage && (r.everUp || len(r.setups) == 0):
 		return
-	}
-	helps := r.helpsInOutage
-	if !r.outage {
+	case r.outage: // the first RDMA rail may be on a dead pair, so the ports that have none do not wait for its proof
+		improves := r.improvement()
+		helps = func(c *candidate) bool { return c.rdma() && improves(c) }
+	default:
 		helps = r.improvement()
 	}
 	due := filter(r.all, func(c *candidate) bool {

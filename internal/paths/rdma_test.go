@@ -81,3 +81,9 @@ func TestOtherSubnetsAreTriedOnlyWhereThatIsHarmless(t *testing.T) {
 		require.Equal(t, c.tried, w.run(time.Minute).probed > 0, "%+v", c)
 	}
 }
+
+func TestADeadFirstRailDelaysNoOtherPort(t *testing.T) {
+	w := newWorld(asRDMA(between("10.0.0.1/24", "10.0.0.2/24 10.0.1.2/24")))
+	w.works = func(p Path) bool { return p.Pair == w.pair(0, 1) }
+	require.Equal(t, "0-0! 0-1", w.run(dialGrace/2).String())
+}
