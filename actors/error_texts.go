@@ -23,6 +23,8 @@ import (
 var (
 	errNotRun = errors.New("the request has not run")
 
+	errStillQueued = errors.New("the request is still in the local actor's mailbox (is the actor calling itself, or blocked?)")
+
 	errNoActor  = cause.New("no actor of that name, or it has stopped or dropped the request", actor.ErrDeadLetter)
 	errRejected = cause.New("the peer is shutting down", actor.ErrDeadLetter)
 
@@ -111,6 +113,8 @@ func (c *call) explainTimeout(end error) error {
 	switch {
 	case forwardedTo != "":
 		return cause.Ended(end, fmt.Errorf("the request was forwarded to %s, which has not answered", cause.Printable(forwardedTo)))
+	case !remote && !c.Received():
+		return cause.Ended(end, errStillQueued)
 	case !remote:
 		return cause.Ended(end, errors.New("the actor has not answered"))
 	case sent.Endpoint() == nil:

@@ -1,7 +1,6 @@
 package actors
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/asynkron/protoactor-go/extensions"
@@ -10,6 +9,7 @@ import (
 	"railyard/actors/internal/stream"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/cause"
 	"railyard/internal/outbound"
 	"railyard/internal/peerclock"
 	"railyard/rma"
@@ -109,17 +109,17 @@ func (h host) EndpointDown(e *endpoint.Endpoint, cause error) {
 func (h host) Marshal(pid rma.PID, message any) (*endpoint.Outgoing, error) {
 	n := h.node
 	if pid == nil || pid.GetId() == "" {
-		return nil, fmt.Errorf("notify: %w", ErrNoTarget)
+		return nil, ErrNoTarget
 	}
 	if o := stream.Notification(pid.GetId(), message); o != nil {
 		return o, nil
 	}
 	if address := pid.GetAddress(); address != "" && n.isLocal(address) {
-		return nil, fmt.Errorf("notify %s, a local actor: %w", pid.GetId(), endpoint.ErrWrongNode)
+		return nil, cause.Reword(endpoint.ErrWrongNode, "%s is a local actor, but must be on the put's target node", pid.GetId())
 	}
 	o, l, target := new(outgoing), letterOf(message), n.peer(pid.GetAddress()).process(pid.GetId())
 	if err := target.prepare(o, l); err != nil {
-		return nil, fmt.Errorf("notify %s: %w", pid.GetId(), err)
+		return nil, err
 	}
 	if n.memory.Contains(o.Payload) { // the put keeps it, however small it is
 		o.Payload = append([]byte(nil), o.Payload...)

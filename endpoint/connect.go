@@ -128,7 +128,7 @@ func (c *connector) run(ctx context.Context) (*Endpoint, error) {
 }
 
 func (c *connector) connectBy(ctx context.Context, deadline time.Duration) (*Endpoint, error) {
-	ctx, done := context.WithTimeoutCause(ctx, deadline-c.m.now(), errSearchExpired)
+	ctx, done := context.WithTimeoutCause(ctx, deadline-c.m.now(), searchExpiredError{c.m.cfg.OutageLimit})
 	defer done()
 	if c.resolver {
 		return c.connectWhenAdmitted(ctx)

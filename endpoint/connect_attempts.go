@@ -21,22 +21,24 @@ import (
 // This file has the attempts of a search for a peer.
 
 var (
-	errSearchExpired = searchExpiredError{}
-	errRecheck       = errors.New("the attempt was abandoned for a new one")
+	errRecheck = errors.New("the attempt was abandoned for a new one")
 	// errStillLeaving counts as a refusal: the process keeps its listeners only for the sessions that it has yet to end.
 	errStillLeaving = cause.New("the peer is shutting down", errPeerLeft)
 )
 
 // searchExpiredError is a timeout in the sense of net.Error, but not that of the caller's context.
-type searchExpiredError struct{}
+type searchExpiredError struct{ limit time.Duration }
 
-func (searchExpiredError) Error() string { return "gave up after Config.OutageLimit" }
+func (s searchExpiredError) Error() string {
+	return fmt.Sprintf("unreachable for %s (Config.OutageLimit)", s.limit)
+}
+
 func (searchExpiredError) Timeout() bool { return true }
 
 // endOf returns why a search's context has ended.
 func endOf(ctx context.Context) error {
-	if errors.Is(context.Cause(ctx), errSearchExpired) {
-		return errSearchExpired
+	if expired, ok := errors.AsType[searchExpiredError](context.Cause(ctx)); ok {
+		return expired
 	}
 	return ctx.Err()
 }

@@ -24,8 +24,8 @@ func connectError(why error, kinds ...error) error {
 		why = errNoAnswer
 	}
 	text := describeFailure(why)
-	if errors.Is(join(kinds...), errSearchExpired) {
-		text = errSearchExpired.Error() + ": " + text
+	if expired, ok := errors.AsType[searchExpiredError](join(kinds...)); ok {
+		text = expired.Error() + ": " + text
 	}
 	return cause.New(text, join(kinds...), why)
 }

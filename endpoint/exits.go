@@ -73,7 +73,7 @@ func (e *Endpoint) failIfExited(w *outbound.Waiter) {
 	e.wantRefusalChecks()
 	e.withOutbox(func(now time.Duration) {
 		if now >= e.deadline(presence.Reply) {
-			e.outbox.Fail(now, w, join(errExited, rma.ErrWindowFull))
+			e.outbox.Fail(now, w, cause.Mark(errExited, rma.ErrWindowFull))
 		}
 	})
 }

@@ -158,7 +158,7 @@ func (e handshakeEndpoint) Notify(event handshake.Event) {
 		cause := cause.New("the peer has ended the session", rma.ErrEndpointDown)
 		e.root.Send(e.pid, &sessionLost{id: event.Session, cause: cause})
 	case handshake.PeerFull:
-		e.root.Send(e.pid, &sessionLost{id: event.Session, cause: join(event.Cause, rma.ErrLimit, rma.ErrNoRoute)})
+		e.root.Send(e.pid, &sessionLost{id: event.Session, cause: cause.Mark(event.Cause, rma.ErrLimit, rma.ErrNoRoute)})
 	case handshake.ReplacedByPeer:
 		e.end(cause.New("the peer has opened a new session", rma.ErrEndpointDown))
 	case handshake.ReplacedByRestart:

@@ -63,7 +63,7 @@ func (t *peerTable) reserve(ctx context.Context, address string) (release func()
 	case t.live[address] != nil:
 		return nil, handshake.ErrPeerExists
 	case len(t.live)+len(t.creating) >= t.limit:
-		return nil, cause.Reword(rma.ErrLimit, "%d peers are connected (raise Config.MaxPeers)", t.limit)
+		return nil, cause.Reword(rma.ErrLimit, "Config.MaxPeers (%d) is reached", t.limit)
 	}
 	done := make(chan struct{})
 	t.creating[address] = done

@@ -200,7 +200,7 @@ func (g *Group) publish(p *publication, size int) error {
 		case in == nil || in.ctx.Err() != nil:
 			p.results.add(i, r.notLive())
 		case in.host == nil:
-			p.results.add(i, fmt.Errorf("kind %q at %s is not from group.Store.Kind: %w", g.cfg.Kind, r.Address, rma.ErrUnsupported))
+			p.results.add(i, fmt.Errorf("kind %q at %s is not from group.Store.Kind%.0w", g.cfg.Kind, r.Address, rma.ErrUnsupported))
 		case g.heals && r.hasFailed: // a retry must not hold up the caller
 			p.results.failed[i], members = r.notLive(), append(members, in)
 		default:

@@ -13,7 +13,6 @@ import (
 
 	"railyard/actors"
 	"railyard/discovery"
-	"railyard/internal/cause"
 	"railyard/rma"
 	"railyard/supervision"
 )
@@ -281,7 +280,7 @@ func (g *Group) Wait(ctx context.Context, n int) error {
 		case g.Err() != nil || t.succeeded >= n:
 			return g.Err()
 		case ctx.Err() != nil:
-			return cause.Ended(ctx.Err(), t.verdict())
+			return fmt.Errorf("%w: %w", ctx.Err(), t.verdict())
 		case g.cfg.Finder == nil && n <= members && n > members-failed:
 			return t.verdict()
 		}

@@ -99,7 +99,7 @@ func TestWaitSaysWhyAKindCannotStart(t *testing.T) {
 	inWorld(t, 2, func(t *testing.T, w *world) {
 		require.ErrorIs(t, w.start(w.config("unknown", 1)).Wait(t.Context(), 1), actors.ErrUnknownKind)
 		typo := w.start(group.Config{Kind: "worker", Addresses: []string{"nowhere:7400"}})
-		require.ErrorContains(t, typo.Wait(w.within(time.Second), 1), "nowhere:7400 (starting: connection refused")
+		require.ErrorContains(t, typo.Wait(w.within(time.Second), 1), "connect to nowhere:7400: connection refused")
 		require.ErrorContains(t, w.start(w.config("broken", 1)).Wait(w.within(time.Minute), 1), "in the producer")
 	})
 }

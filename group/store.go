@@ -137,7 +137,7 @@ func (r *replica) fill() {
 		evict.Stop()
 	}
 	if errors.Is(err, rma.ErrTooLarge) {
-		err = fmt.Errorf("%w: %w", err, rma.ErrLimit)
+		err = fmt.Errorf("%w%.0w", err, rma.ErrLimit)
 	}
 	if err != nil {
 		r.cancel(fmt.Errorf("no room for %d bytes in the store's pool: %w", r.size, err))
@@ -155,7 +155,7 @@ func (s *Store) evictAbandoned(node *actors.Node) {
 	for key, r := range s.replicas {
 		r.mu.Lock()
 		if key.node == node && r.redirect != nil && r.have < r.size && time.Since(r.active) > leaseWait/3 {
-			r.cancel(fmt.Errorf("the incomplete copy had to make room: %w", rma.ErrLimit))
+			r.cancel(fmt.Errorf("the incomplete copy had to make room%.0w", rma.ErrLimit))
 		}
 		r.mu.Unlock()
 	}

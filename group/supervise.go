@@ -14,7 +14,6 @@ import (
 
 	"railyard/actors"
 	"railyard/endpoint"
-	"railyard/internal/cause"
 	"railyard/rma"
 	"railyard/supervision"
 )
@@ -61,13 +60,13 @@ func (r *rank) status() Member {
 
 // notLive has only the text of the last failure, whose outcome is not that of the call.
 func (r *rank) notLive() error {
-	reason := string(r.State)
-	if r.Err != nil {
-		reason += ": " + cause.Bare(r.Err).Error()
-	} else if r.State == Starting && r.obstacle != "" {
-		reason += ": " + r.obstacle
+	switch { // the error of a connection or a spawn names the address
+	case r.Err != nil:
+		return fmt.Errorf("%w (%s: %s)", ErrNotLive, r.State, r.Err.Error())
+	case r.State == Starting && r.obstacle != "":
+		return fmt.Errorf("%w (%s: %s)", ErrNotLive, r.State, r.obstacle)
 	}
-	return fmt.Errorf("%w at %s (%s)", ErrNotLive, r.Address, reason)
+	return fmt.Errorf("%w at %s (%s)", ErrNotLive, r.Address, r.State)
 }
 
 // incarnation is one actor of a rank.
@@ -189,7 +188,7 @@ func (g *Group) spawn(ctx context.Context, r *rank) (in *incarnation, stop func(
 	in.session, err = g.node.Connect(brief, address)
 	if errors.Is(err, context.DeadlineExceeded) {
 		g.mu.Lock()
-		r.obstacle = cause.Bare(err).Error()
+		r.obstacle = err.Error()
 		g.mu.Unlock()
 		in.session, err = g.node.Connect(ctx, address)
 	}
@@ -305,7 +304,7 @@ func (g *Group) retire(ctx context.Context, in *incarnation, record *supervision
 	r.running = nil
 	g.mu.Unlock()
 	if d.Action == supervision.Escalate {
-		g.end(fmt.Errorf("%w by its policy: %s at %s: %s", ErrStopped, f.Rail, r.Address, cause.Bare(err).Error()))
+		g.end(fmt.Errorf("%w by its policy: %s: %s", ErrStopped, f.Rail, err.Error()))
 	}
 	return d
 }

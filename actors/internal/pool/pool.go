@@ -102,7 +102,7 @@ func (p *Pool) lease(size int, rights rma.Rights, terms Terms, take func(pages i
 	case size <= 0:
 		return nil, rma.ErrEmptyRegion
 	case uint64(size) > p.memory.Len():
-		return nil, fmt.Errorf("PoolConfig.Limit is %d: %w", p.memory.Len(), rma.ErrTooLarge)
+		return nil, cause.Reword(rma.ErrTooLarge, "PoolConfig.Limit is %d", p.memory.Len())
 	case rights == 0 || !(rma.RemoteRead | rma.RemoteWrite).Allows(rights):
 		return nil, rma.ErrNoRights
 	}

@@ -112,6 +112,13 @@ func (r *Request) Ended() bool {
 	return r.ended
 }
 
+// Received reports whether a handler has received a copy, or may have.
+func (r *Request) Received() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.ran
+}
+
 // Reply ends the request with an actor's answer, and reports whether it was open.
 func (r *Request) Reply(reply any, err error) bool {
 	open := r.end()

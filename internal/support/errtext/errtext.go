@@ -15,11 +15,16 @@ var (
 )
 
 // plumbing lists the clauses that come from inner layers, and tell a user nothing.
-var plumbing = []string{"rma", "future", "supervision", "endpoint", "rail", "tcp", "actors", "no route to peer"}
+var plumbing = []string{
+	"rma", "future", "supervision", "endpoint", "rail", "tcp", "actors", "the peer is unreachable", "limit reached", "flow-control window is full",
+}
 
 // Cause returns what is wrong with any error's text, or nil: it names no address twice, repeats no clause, and shows no plumbing.
 // An actor's answer is the application's own text, and is left out.
 func Cause(text string) error {
+	if text == "future: dead letter" || text == "future: timeout" { // protoactor's own errors, which programs compare with ==
+		return nil
+	}
 	own, _, _ := strings.Cut(text, "the actor answered: ")
 	seen := make(map[string]bool)
 	for _, a := range address.FindAllString(own, -1) {

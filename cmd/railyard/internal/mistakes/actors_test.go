@@ -89,6 +89,10 @@ var bugs = []mistake{
 		time.Sleep(61 * time.Second)
 		p.logs(p.serverLog.FilterMessageSnippet("all actors"), "count")
 	}},
+	{"The peer has reached its MaxPeers", func(p *pair) {
+		require.NoError(p.t, errorOf(p.server.Connect(p.soon(), p.Node(2).Address())))
+		p.got(errorOf(p.client.Ask(p.soon(), p.Node(2).PID("public"), hello)))
+	}},
 	{"The actor is not in Config.Allow", func(p *pair) {
 		p.got(errorOf(p.client.Ask(p.soon(), p.Node(2).PID("store"), hello)))
 	}},
@@ -115,6 +119,7 @@ var timeouts = []mistake{
 		p.got(p.call("hung", hello))
 		p.got(p.call("mute", hello))
 		p.got(errorOf(p.server.Ask(p.soon(), p.server.PID("mute"), hello)))
+		p.got(errorOf(p.server.Ask(p.soon(), p.server.PID("hung"), hello)))
 	}},
 	{"The actor forwards the request to one that does not answer", func(p *pair) {
 		_, err := p.Node(2).System.Root.SpawnNamed(handling(p.hang), "public")

@@ -66,6 +66,7 @@ func (p *pair) configure(node int, cfg *actors.Config) {
 		cfg.MaxMessage = 8 << 20
 	default:
 		cfg.Allow = []string{"public"}
+		cfg.MaxPeers = 1
 	}
 }
 
