@@ -61,6 +61,8 @@ func (r *rank) status() Member {
 // notLive has only the text of the last failure, whose outcome is not that of the call.
 func (r *rank) notLive() error {
 	switch { // the error of a connection or a spawn names the address
+	case r.State == Live:
+		return fmt.Errorf("%w at %s (it has just failed)", ErrNotLive, r.Address)
 	case r.Err != nil:
 		return fmt.Errorf("%w (%s: %s)", ErrNotLive, r.State, r.Err.Error())
 	case r.State == Starting && r.obstacle != "":

@@ -109,7 +109,7 @@ func (a *attempt) join(conn Conn) (Link, error) {
 	killed := !stopKill()
 	if err != nil {
 		if killed && a.ctx.Err() == nil && !errors.Is(err, context.DeadlineExceeded) {
-			err = cause.New("no response to the handshake", err, context.DeadlineExceeded)
+			err = cause.New("no response to the handshake", context.DeadlineExceeded, err)
 		}
 		return nil, err
 	}

@@ -171,6 +171,9 @@ func (t *Table) dial(ctx context.Context, address, service string) (*stream, err
 	if err := hostapi.Of(e).CheckAvailable(ctx, hostapi.NeedsApplication); err != nil {
 		return nil, err
 	}
+	if ctx.Err() != nil {
+		return nil, cause.Ended(ctx.Err(), nil)
+	}
 	s, err := t.add(e, service, false)
 	if err != nil {
 		return nil, err

@@ -54,6 +54,9 @@ func (s *searchError) Error() string {
 			addresses[cause] = append(addresses[cause], address)
 		}
 	})
+	if i := slices.Index(causes, noResponse); i > 0 && len(addresses[noResponse]) == 0 { // that address has responded to another attempt
+		causes = slices.Delete(causes, i, i+1)
+	}
 	for i, cause := range causes {
 		if at := addresses[cause]; len(at) > 0 {
 			causes[i] += " at " + abridge(at, ", ")
@@ -78,6 +81,8 @@ func (s *searchError) eachCause(visit func(cause, address string)) {
 	}
 }
 
+const noResponse = "no response"
+
 // briefCause reduces the usual failures of a dial to a few words.
 func briefCause(err error) string {
 	for _, errno := range []syscall.Errno{syscall.ECONNREFUSED, syscall.EHOSTUNREACH, syscall.ENETUNREACH} {
@@ -89,7 +94,7 @@ func briefCause(err error) string {
 		return "connection closed before the handshake (is the peer starting, or behind a proxy?)"
 	}
 	if isTimeout(err) && !errors.Is(err, errNoHandshake) {
-		return "no response"
+		return noResponse
 	}
 	return cause.Brief(err).Error()
 }
