@@ -50,8 +50,14 @@ func choose(sorted []*candidate) choice {
 		chosen = append(chosen, c)
 		used.add(c)
 	}
-	for _, c := range match(filter(regular, func(c *candidate) bool { return (c.cost() == 0 || c.chosenSetup) && used.load(c) == 0 })) {
-		take(c)
+	// RDMA pairs across subnets come second. When a port returns they may be proven first, and would displace a healthy rail.
+	for _, crossing := range []bool{false, true} {
+		free := filter(regular, func(c *candidate) bool {
+			return (c.cost() == 0 || c.chosenSetup) && used.load(c) == 0 && (crossing || c.near || !c.rdma())
+		})
+		for _, c := range match(free) {
+			take(c)
+		}
 	}
 	for _, c := range regular {
 		if used.load(c) == 0 {

@@ -87,3 +87,15 @@ func TestADeadFirstRailDelaysNoOtherPort(t *testing.T) {
 	w.works = func(p Path) bool { return p.Pair == w.pair(0, 1) }
 	require.Equal(t, "0-0! 0-1", w.run(dialGrace/2).String())
 }
+
+func TestPairsAcrossSubnetsDisplaceNoHealthyRail(t *testing.T) {
+	top := asRDMA(between("10.0.0.1/24 10.0.1.1/24", "10.0.0.2/24 10.0.1.2/24"))
+	rails := []Rail{
+		{Path: Path{Pair: top.pair(0, 0)}, State: Up}, {Path: Path{Pair: top.pair(1, 1)}, State: Down, Held: true},
+		{Path: Path{Pair: top.pair(0, 1)}, State: Up}, {Path: Path{Pair: top.pair(1, 0)}, State: Up},
+	}
+	m := Manager{ProbesRDMA: true}
+	for now := time.Second; now < 10*time.Second; now += time.Second {
+		require.NotContains(t, m.Plan(now, top, rails).Stop, rails[0].Path)
+	}
+}
