@@ -12,6 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/dialgate"
+	"railyard/internal/cause"
 	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/supervision"
@@ -111,7 +112,9 @@ func (p *railPublisher) publish(event rail.Event) {
 func (p *railPublisher) warn(event rail.Event) {
 	fields := []zap.Field{
 		zap.Uint16("rail", uint16(event.Rail)), zap.String("local", event.Local), zap.String("remote", event.Remote),
-		zap.Error(event.Cause),
+	}
+	if event.Cause != nil {
+		fields = append(fields, zap.Error(cause.New(describeFailure(event.Cause), event.Cause)))
 	}
 	switch {
 	case event.Kind == rail.RailUp:

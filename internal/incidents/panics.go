@@ -20,7 +20,7 @@ func (l *Log) Panicked(actor string, value any, stack func() []byte) {
 	kind := panicKind{actor, strings.Join(strings.FieldsFunc(text, unicode.IsDigit), "")}
 	l.mu.Lock()
 	l.panicked++
-	e := l.panics.add(kind, l.panicked, time.Now())
+	e := l.panics.add(l.fold(kind), l.panicked, time.Now())
 	due := e.count == 1 || stack != nil && !e.traced
 	e.text = text
 	e.traced = e.traced || stack != nil
@@ -34,6 +34,24 @@ func (l *Log) Panicked(actor string, value any, stack func() []byte) {
 		fields = append(fields, zap.ByteString("stack", stack()))
 	}
 	l.log.Error("actor panicked", fields...)
+}
+
+// maxNamed is how many actors with the same panic are counted apart.
+const maxNamed = 4
+
+// fold returns the kind under which a panic is counted. One bug in many actors must not use up the logger's limit. It is called with the
+// lock held.
+func (l *Log) fold(kind panicKind) panicKind {
+	same := 0
+	for other, e := range l.panics {
+		if other.value == kind.value && time.Since(e.last) < kept {
+			same++
+		}
+	}
+	if same >= maxNamed && l.panics[kind] == nil {
+		kind.actor = "(others)"
+	}
+	return kind
 }
 
 // Stopped logs that a supervisor has stopped an actor that has panicked.

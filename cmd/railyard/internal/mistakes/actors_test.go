@@ -3,6 +3,7 @@ package mistakes
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"time"
 
@@ -21,6 +22,16 @@ var bugs = []mistake{
 	{"A handler panics again and again", func(p *pair) {
 		p.serve("parser", haveBug)
 		p.send("parser", hello, 11)
+		time.Sleep(time.Minute)
+		p.logs(p.serverLog, "actor", "panic", "count")
+	}},
+	{"One bug hits 60 actors, and then another bug hits one", func(p *pair) {
+		for i := range 60 {
+			p.serve(fmt.Sprint("parser", i), haveBug)
+			require.Error(p.t, p.call(fmt.Sprint("parser", i), hello))
+		}
+		p.serve("index", func(actor.Context) { panic(42) })
+		p.send("index", hello, 1)
 		time.Sleep(time.Minute)
 		p.logs(p.serverLog, "actor", "panic", "count")
 	}},
