@@ -5,6 +5,8 @@ import (
 	"errors"
 	"syscall"
 
+	"go.uber.org/zap"
+
 	"railyard/endpoint/internal/errs"
 	"railyard/endpoint/internal/handshake"
 	"railyard/internal/cause"
@@ -53,6 +55,14 @@ func describeFailure(err error) string {
 		}
 	}
 	return cause.Brief(err).Error()
+}
+
+// causeField is zap.Error for a line whose other fields name the rail or the peer.
+func causeField(err error) zap.Field {
+	if err == nil {
+		return zap.Skip()
+	}
+	return zap.Error(cause.New(describeFailure(err), err))
 }
 
 // withLastFailure returns the error that ends a session because of its rails. failure may be nil.

@@ -12,7 +12,6 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/dialgate"
-	"railyard/internal/cause"
 	"railyard/internal/railset"
 	"railyard/rail"
 	"railyard/supervision"
@@ -112,9 +111,7 @@ func (p *railPublisher) publish(event rail.Event) {
 func (p *railPublisher) warn(event rail.Event) {
 	fields := []zap.Field{
 		zap.Uint16("rail", uint16(event.Rail)), zap.String("local", event.Local), zap.String("remote", event.Remote),
-	}
-	if event.Cause != nil {
-		fields = append(fields, zap.Error(cause.New(describeFailure(event.Cause), event.Cause)))
+		causeField(event.Cause),
 	}
 	switch {
 	case event.Kind == rail.RailUp:
