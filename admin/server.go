@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"railyard/internal/cause"
 	"railyard/metrics"
 	"railyard/rail"
 	"railyard/snapshot"
@@ -121,7 +122,7 @@ func Start(cfg Config) (*Server, error) {
 	}
 	listener, err := net.Listen("tcp", cfg.Address)
 	if err != nil {
-		return nil, fmt.Errorf("%w on %s: %w", ErrListen, cfg.Address, err)
+		return nil, fmt.Errorf("%w on %s: %w", ErrListen, cfg.Address, cause.Brief(err))
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	s := &Server{cfg: cfg, listener: limited(listener), viewers: make(chan struct{}, maxViewers), stop: stop}
