@@ -76,8 +76,7 @@ func (n *Node) openStore() (err error) {
 		n.store, err = store.Open(store.Config{
 			Disk: store.Dir(cfg.Data), Volume: number(cfg.Volume), Size: int64(cfg.Size), Log: int64(cfg.Log),
 			Salvage: cfg.Salvage || cfg.Restored || cfg.ForceSurvivor, Restored: cfg.Restored, Trust: cfg.ForceSurvivor, RefuseImage: true,
-			MayHaveGrown: true, Watch: n.watch,
-			Postponed: func(err error) { n.log.Warn("zeroing of trimmed blocks is postponed", zap.Error(err)) },
+			MayHaveGrown: true, Watch: n.watch, Logger: n.log,
 		})
 	}
 	switch {

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 
+	"go.uber.org/zap"
+
 	"railyard/examples/replicator/internal/diskwatch"
 )
 
@@ -66,8 +68,8 @@ type Config struct {
 	// Watch, if set, times the store's I/O. A write or sync that fails is then repeated until it succeeds, instead of causing ErrFailed.
 	Watch *diskwatch.Watch
 
-	// Postponed, if set, is told why trimmed blocks are not being zeroed in the image. They read as zero all the same.
-	Postponed func(error)
+	// Logger, if set, is told why trimmed blocks are not being zeroed in the image. They read as zero all the same.
+	Logger *zap.Logger
 }
 
 func (c Config) complete() (Config, error) {

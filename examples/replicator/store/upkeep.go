@@ -3,6 +3,8 @@ package store
 import (
 	"errors"
 	"time"
+
+	"go.uber.org/zap"
 )
 
 // Zeroing stale blocks is optional: they read as zero anyway. So its failure holds up no write, and a stop gives it limited time.
@@ -53,7 +55,7 @@ func (s *Store) warnOfStale() {
 }
 
 func (s *Store) warn(err error) {
-	if s.cfg.Postponed != nil {
-		s.cfg.Postponed(err)
+	if s.cfg.Logger != nil {
+		s.cfg.Logger.Warn("zeroing of trimmed blocks is postponed", zap.Error(err))
 	}
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
 
 	"railyard/examples/replicator/internal/diskwatch"
 )
@@ -21,8 +23,8 @@ type slowZero struct {
 	mu    sync.Mutex
 	calls []byteRange
 
-	full      atomic.Bool // zeroing fails
-	postponed []error
+	full     atomic.Bool // zeroing fails
+	warnings *observer.ObservedLogs
 }
 
 type slowZeroFile struct {
@@ -48,9 +50,9 @@ func (f slowZeroFile) Zero(offset, length int64) error {
 
 // scattered returns a store that has data in every other block, in so many pieces.
 func scattered(t *testing.T, pieces int64) (*Store, *slowZero) {
-	d := &slowZero{testDisk: newDisk()}
-	s := open(t, Config{Disk: d, Volume: 3, Size: 2 * pieces * Block, Log: minLog, Watch: new(diskwatch.Watch),
-		Postponed: func(err error) { d.postponed = append(d.postponed, err) }})
+	core, warnings := observer.New(zap.WarnLevel)
+	d := &slowZero{testDisk: newDisk(), warnings: warnings}
+	s := open(t, Config{Disk: d, Volume: 3, Size: 2 * pieces * Block, Log: minLog, Watch: new(diskwatch.Watch), Logger: zap.New(core)})
 	for i := range pieces {
 		write(t, s, 2*i*Block, content(Block, 1))
 	}
@@ -208,7 +210,7 @@ func TestZeroingWithoutRoomHoldsUpNothing(t *testing.T) {
 		}
 		copy(want, content(Extent, 2))
 		require.NoError(t, s.Close())
-		require.ErrorIs(t, d.postponed[0], syscall.ENOSPC)
+		assert.Contains(t, d.warnings.All()[0].ContextMap()["error"], "no space")
 
 		s = open(t, s.cfg)
 		assert.True(t, bytes.Equal(want, read(t, s, 0, len(want))))
@@ -228,13 +230,13 @@ func TestStopAfterALongTrimIsBrief(t *testing.T) {
 		began := time.Now()
 		require.NoError(t, s.Close())
 		assert.Less(t, time.Since(began), 15*time.Second)
-		assert.Equal(t, []error{errStale}, d.postponed)
+		assert.Equal(t, 1, d.warnings.FilterField(zap.Error(errStale)).Len())
 
 		s = open(t, s.cfg)
 		assert.True(t, isZero(read(t, s, 0, int(s.Size()))))
 		time.Sleep(time.Minute)
 		require.NoError(t, s.Close())
 		assert.True(t, isZero(d.files["image"].durable))
-		assert.Len(t, d.postponed, 1)
+		assert.Equal(t, 1, d.warnings.Len())
 	})
 }
