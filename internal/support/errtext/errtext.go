@@ -16,7 +16,8 @@ var (
 
 // plumbing lists the clauses that come from inner layers, and tell a user nothing.
 var plumbing = []string{
-	"rma", "future", "supervision", "endpoint", "rail", "tcp", "actors", "the peer is unreachable", "limit reached", "flow-control window is full",
+	"rma", "future", "supervision", "endpoint", "rail", "tcp", "actors",
+	"the peer is unreachable", "limit reached", "flow-control window is full",
 }
 
 // Cause returns what is wrong with any error's text, or nil: it names no address twice, repeats no clause, and shows no plumbing.
