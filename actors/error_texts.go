@@ -55,7 +55,7 @@ func callError(to *actor.PID, err error) error {
 	case err == errRejected:
 		err = cause.Reword(actor.ErrDeadLetter, "%v", cause.WithOutcome(err, errNotRun))
 	case slices.ContainsFunc(passing, func(kind error) bool { return errors.Is(err, kind) }):
-		err = cause.Reword(err, "%v", cause.WithOutcome(err, errNotRun))
+		err = cause.Reword(err, "%v", cause.WithOutcome(cause.Bare(err), errNotRun))
 	}
 	return cause.During("call "+pathOf(to), err)
 }

@@ -92,3 +92,10 @@ func TestAcceptorDoesNotBlameItsRefusalOnTheDialer(t *testing.T) {
 	assert.Regexp(t, `^hello failed authentication \(check that the secrets match\)`, logged)
 	assert.NotContains(t, logged, "refused")
 }
+
+func TestUnknownKeepsTheErrorThatItWraps(t *testing.T) {
+	a := node(t)
+	_, err := a.Ask(testContext(t), a.at("nobody"), text("?"))
+	require.ErrorIs(t, rma.Unknown(err), err)
+	require.EqualError(t, rma.Unknown(err), err.Error()+"; outcome unknown")
+}

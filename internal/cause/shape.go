@@ -94,7 +94,7 @@ func Transfer(kind, peer string) string {
 var AtPeer func(opError error, peer string) error
 
 // WithOutcome appends what has become of the operation to its cause. The result matches both.
-func WithOutcome(err, outcome error) error { return &concluded{Bare(err), outcome} }
+func WithOutcome(err, outcome error) error { return &concluded{err, outcome} }
 
 // WithoutOutcome undoes WithOutcome.
 func WithoutOutcome(err error) error {
