@@ -186,7 +186,7 @@ var departures = []mistake{
 		p.Kill(1)
 		time.Sleep(time.Second)
 		time.AfterFunc(100*time.Millisecond, func() { p.Restart(1) })
-		p.got(p.call("store", hello))
+		p.got(errorOf(p.client.Ask(p.within(10*time.Second), p.server.PID("store"), hello))) // a rail's random backoff is up to 5 s
 		p.got(p.client.Put(p.soon(), ref, 0, hello))
 	}},
 	{"The peer has been dead for 30 s", func(p *pair) {

@@ -131,6 +131,6 @@ func (p *pair) session() *endpoint.Endpoint {
 func errorOf[T any](_ T, err error) error { return err }
 
 func haveBug(c actor.Context) {
-	var counts map[string]int
-	counts[c.Self().Id]++ //nolint:staticcheck,govet // the bug
+	counts := map[string]map[string]int{}
+	counts["calls"][c.Self().Id]++ // the inner map is nil
 }
