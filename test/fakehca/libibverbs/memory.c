@@ -4,7 +4,8 @@
 // As on Linux before 6.5, a shared mapping of a file can be registered for writing.
 #include "fake.h"
 
-#include <sys/mman.h>
+#include <linux/futex.h>
+#include <sys/syscall.h>
 
 #undef ibv_reg_mr
 
@@ -75,6 +76,14 @@ struct ibv_pd *ibv_alloc_pd(struct ibv_context *c)
 // The memory is never freed, so that no later domain has the same address.
 int ibv_dealloc_pd(struct ibv_pd *pd) { return firmware(device_of(pd->context), CALL_dealloc_pd); }
 
+// writable has the kernel add zero to the first word of a page, atomically. MADV_POPULATE_WRITE would do, but qemu-user ignores it.
+static bool writable(void *page)
+{
+	uint32_t no_waiters = 0;
+	int add_zero = FUTEX_OP(FUTEX_OP_ADD, 0, FUTEX_OP_CMP_EQ, 0);
+	return syscall(SYS_futex, &no_waiters, FUTEX_WAKE_OP_PRIVATE, 0, 0L, page, add_zero) >= 0;
+}
+
 struct ibv_mr *ibv_reg_mr_iova2(struct ibv_pd *pd, void *memory, size_t length, uint64_t iova, unsigned access)
 {
 	struct device *d = device_of(pd->context);
@@ -85,7 +94,7 @@ struct ibv_mr *ibv_reg_mr_iova2(struct ibv_pd *pd, void *memory, size_t length, 
 	if (length > (size_t)d->max_mr_size)
 		return fail(EINVAL);
 	// Only the first page is touched, so that tests can register more than the machine has.
-	if (writes && madvise((void *)(start - start % PAGE), PAGE, MADV_POPULATE_WRITE))
+	if (writes && !writable((void *)(start - start % PAGE)))
 		return fail(EFAULT);
 	int error = firmware(d, CALL_reg_mr);
 	if (error)
