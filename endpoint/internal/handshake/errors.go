@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"syscall"
 
 	"railyard/endpoint/internal/errs"
@@ -51,7 +52,7 @@ func (n *Node) refusedByPeer(peer string, a *wire.Answer) error {
 	return fmt.Errorf("refused by the peer: %w", n.refused(peer, a.GetCode(), a.GetReason()))
 }
 
-// tlsError is a TLS handshake that either end has rejected.
+// tlsError is a TLS handshake that either end has rejected, or whose connection has failed.
 type tlsError struct{ err error }
 
 func (e *tlsError) Error() string {
@@ -85,6 +86,14 @@ func unanswered(err error) error {
 // Incompatible reports whether a handshake failed because the two nodes' secrets, TLS settings or versions do not match. Unlike an
 // outage, that needs an operator.
 func Incompatible(err error) bool {
+	if e, ok := errors.AsType[*tlsError](err); ok {
+		return !wasInterrupted(e) && !errors.Is(e, io.ErrUnexpectedEOF) && !errors.Is(e, os.ErrDeadlineExceeded)
+	}
+	return failedToAgree(err)
+}
+
+// failedToAgree is like Incompatible, but includes every unfinished TLS handshake.
+func failedToAgree(err error) bool {
 	var r *refusal
 	if errors.As(err, &r) && (r.code == wire.RefusalCode_UNAUTHENTIC || r.code == wire.RefusalCode_INSECURE ||
 		r.code == wire.RefusalCode_VERSION) {
@@ -100,7 +109,7 @@ func isOffense(err error) bool {
 	if errors.Is(err, errNoTLS) { // it costs nothing, and the host's other nodes must not be delayed for it
 		return false
 	}
-	return Incompatible(err) || errors.Is(err, wire.ErrMalformed) || errors.Is(err, errNoEcho) || errors.Is(err, errSentEarly)
+	return failedToAgree(err) || errors.Is(err, wire.ErrMalformed) || errors.Is(err, errNoEcho) || errors.Is(err, errSentEarly)
 }
 
 // markNoHello adds errNoHello to a read error that means that the dialer has closed the connection.

@@ -6,6 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
+	"os"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -209,6 +212,15 @@ func TestOnlyFailuresThatNoPeerCausesCountAgainstAHost(t *testing.T) {
 	} {
 		require.Equal(t, c.offense, isOffense(c.err), name)
 	}
+}
+
+func TestABrokenTLSHandshakeDoesNotBlameTheSettings(t *testing.T) {
+	for _, end := range []error{net.ErrClosed, io.EOF, io.ErrUnexpectedEOF, syscall.ECONNRESET, syscall.EPIPE, os.ErrDeadlineExceeded} {
+		err := &tlsError{&net.OpError{Op: "read", Err: end}}
+		require.False(t, Incompatible(err), err)
+		require.True(t, isOffense(err), err)
+	}
+	require.True(t, Incompatible(&tlsError{&net.OpError{Op: "remote error", Err: errors.New("tls: bad certificate")}}))
 }
 
 func TestClosedSessionsAreBoundedInNumberAndAge(t *testing.T) {

@@ -225,7 +225,7 @@ func (s *Server) logFailure(conn rail.Conn, err error) {
 		s.cfg.Log.Debug("handshake interrupted", from, zap.Error(err))
 	case errors.As(err, &refused) && !Incompatible(err):
 		s.cfg.Log.Debug("rail refused", from, zap.Error(err))
-	case Incompatible(err) && !s.incompatible.First(HostOf(conn.RemoteAddr()), err):
+	case failedToAgree(err) && !s.incompatible.First(HostOf(conn.RemoteAddr()), err):
 		s.cfg.Log.Debug("incompatible peer has retried", from, zap.Error(err))
 	default:
 		s.cfg.Log.Warn("connection closed: invalid handshake", from, zap.String("at", conn.LocalAddr()), zap.Error(err))
