@@ -45,8 +45,9 @@ type rateEstimate struct {
 	probed bool
 	// late is set if the data that was timed last took longer than it would without a queue.
 	late bool
-	// latest is the rate of the latest timed write, with its round trip, or 0.
-	latest float64
+	// latest is the rate of the latest timed write, with its round trip, or 0. It assumes that the peer has held the Ack for as long as
+	// it may, and burst that it has not. On a short path, they can differ by orders of magnitude.
+	latest, burst float64
 
 	// paused is set if the next Ack ends a pause of the path, and excused if one has been left out since the latest measurement.
 	paused, excused bool
@@ -175,6 +176,7 @@ func (p *Path) sampleTransit(n uint64, excess, doubt time.Duration) {
 func (p *Path) sampleWrite(took, held time.Duration) {
 	n, rtt := p.ahead+p.timed+p.acked-p.mark, p.rtt.value
 	p.rate.latest = float64(n) / max(took-held, rtt).Seconds()
+	p.rate.burst = float64(n) / max(took-p.rate.ackWait, rtt).Seconds()
 	if p.acked-p.mark >= timedBytes {
 		held = took
 	}

@@ -119,3 +119,13 @@ func TestBunchedAcksDoNotRaiseTheRate(t *testing.T) {
 	w.transfer(l, 10, 400e3, ms)
 	assert.InEpsilon(t, 4*rate, l.Rate(), 0.1, "without a queue, the same Acks show a faster path")
 }
+
+func TestAnAckThatMayHaveBeenHeldDoesNotRaiseTheBurstRate(t *testing.T) {
+	for queued, rate := range map[time.Duration]float64{0: 30e6, ms: 60e6} {
+		w, l := newPinged(1, ms/20)
+		l.Sent(w.now, 60e3, 0)
+		l.AckQueued(queued)
+		l.Acked(w.now+2*ms, 60e3, 60e3, ms+queued)
+		assert.InEpsilon(t, rate, l.BurstRate(), 0.01)
+	}
+}

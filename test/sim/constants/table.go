@@ -118,6 +118,7 @@ type rule struct {
 var rules = []rule{
 	{"internal/sched/scheduler.go", witness{"wait <= 0 ||", "true ||", "actors", "TestPauseOfAFastRailMovesNoBurstToAThinOne"}},
 	{"internal/sched/estimate.go", witness{"max(r.startWait-r.ackWait, 0)", "0", sched, "TestBunchedAcksDoNotRaiseTheRate"}},
+	{"internal/sched/path.go", witness{"p.rate.burst", "p.rate.latest", sched, "TestAnAckThatMayHaveBeenHeldDoesNotRaiseTheBurstRate"}},
 	{"endpoint/session/gauge.go", witness{"m.inflated()", "false", "test/sim/sharing", "TestAnInflatedDelayIsMeasuredAgain"}},
 	{"endpoint/session/dispatch.go", witness{"o.saturated", "false", "actors", "TestSaturatedStreamsKeepLongQueues"}},
 }
