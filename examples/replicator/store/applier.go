@@ -12,6 +12,7 @@ import (
 
 // applyLog is the applier. It ends when the syncer has ended and nothing is left.
 func (s *Store) applyLog() {
+	s.upkeep.postponed = !s.image.backlog.empty()
 	for {
 		s.mu.Lock()
 		batch, drained, failed := s.toImage, s.drained, s.failed
@@ -25,7 +26,6 @@ func (s *Store) applyLog() {
 		}
 		busy, err := s.applySome(batch)
 		if err == nil && !busy && drained {
-			s.warnOfStale()
 			err = s.checkpoint()
 		}
 		switch {

@@ -298,7 +298,8 @@ func (s *Store) Load(sequence uint64) (r Record, found bool, err error) {
 	return r, true, nil
 }
 
-// Close makes everything durable, in the image too, and gives up the files. The error is what had failed.
+// Close makes everything durable, in the image too, and closes the files. It returns an error if the store had failed, or if
+// the image still has the old data of trimmed blocks after 10 s of zeroing them.
 func (s *Store) Close() error {
 	s.growMu.Lock()
 	defer s.growMu.Unlock()
@@ -317,6 +318,9 @@ func (s *Store) Close() error {
 	err := s.failed
 	if err == nil && s.allocated > s.Size() {
 		err = s.resizeFiles(s.Size()) // a stopped node's image is exactly the volume
+	}
+	if err == nil {
+		err = s.checkPlain()
 	}
 	s.fail(ErrClosed) // wakes the callers that still wait for log space
 	return errors.Join(err, s.image.file.Close(), s.log.Close(), s.index.Close())

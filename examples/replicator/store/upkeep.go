@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -15,13 +16,14 @@ const (
 	stopZeroing = 10 * time.Second
 )
 
-var errStale = errors.New("store: the image still has the old data of trimmed blocks; run the node again before you copy the image, " +
-	"or downgrade to v0.7.0 or earlier")
+var errStale = errors.New("store: the image still has the old data of trimmed blocks; nothing is lost, but do not copy the image " +
+	"or downgrade to v0.7.0 or earlier until the node has run again and zeroed them")
 
 // upkeep decides when stale blocks are zeroed. Owner: the applier.
 type upkeep struct {
-	retry   <-chan time.Time // set during the pause after a failure
-	stopsAt time.Time        // zero until Close
+	retry     <-chan time.Time // set during the pause after a failure
+	stopsAt   time.Time        // zero until Close
+	postponed bool             // by a failure or a restart, so the operator may be waiting for the end
 }
 
 // beginStop allows one more attempt, even during a pause.
@@ -42,20 +44,23 @@ func (s *Store) zeroNext() {
 	op := s.cfg.Watch.Begin()
 	err := s.image.zeroStale(s.touch)
 	s.cfg.Watch.End(op)
-	if err != nil {
-		s.upkeep.retry = time.After(zeroPause)
-		s.warn(err)
+	switch u := &s.upkeep; {
+	case err != nil:
+		u.retry = time.After(zeroPause)
+		u.postponed = true
+		s.logger().Warn("zeroing of trimmed blocks is postponed", zap.Error(err))
+	case u.postponed && s.image.backlog.empty():
+		u.postponed = false
+		s.logger().Info("zeroing of trimmed blocks is complete")
 	}
 }
 
-func (s *Store) warnOfStale() {
+// checkPlain returns an error unless the image alone has the volume's contents. The applier must have ended.
+func (s *Store) checkPlain() error {
 	if _, found := s.image.firstStale(); found {
-		s.warn(errStale)
+		return errStale
 	}
+	return nil
 }
 
-func (s *Store) warn(err error) {
-	if s.cfg.Logger != nil {
-		s.cfg.Logger.Warn("zeroing of trimmed blocks is postponed", zap.Error(err))
-	}
-}
+func (s *Store) logger() *zap.Logger { return cmp.Or(s.cfg.Logger, zap.NewNop()) }

@@ -23,8 +23,8 @@ type slowZero struct {
 	mu    sync.Mutex
 	calls []byteRange
 
-	full     atomic.Bool // zeroing fails
-	warnings *observer.ObservedLogs
+	full   atomic.Bool // zeroing fails
+	logged *observer.ObservedLogs
 }
 
 type slowZeroFile struct {
@@ -50,8 +50,8 @@ func (f slowZeroFile) Zero(offset, length int64) error {
 
 // scattered returns a store that has data in every other block, in so many pieces.
 func scattered(t *testing.T, pieces int64) (*Store, *slowZero) {
-	core, warnings := observer.New(zap.WarnLevel)
-	d := &slowZero{testDisk: newDisk(), warnings: warnings}
+	core, logged := observer.New(zap.InfoLevel)
+	d := &slowZero{testDisk: newDisk(), logged: logged}
 	s := open(t, Config{Disk: d, Volume: 3, Size: 2 * pieces * Block, Log: minLog, Watch: new(diskwatch.Watch), Logger: zap.New(core)})
 	for i := range pieces {
 		write(t, s, 2*i*Block, content(Block, 1))
@@ -209,8 +209,8 @@ func TestZeroingWithoutRoomHoldsUpNothing(t *testing.T) {
 			write(t, s, 0, content(Extent, 2))
 		}
 		copy(want, content(Extent, 2))
-		require.NoError(t, s.Close())
-		assert.Contains(t, d.warnings.All()[0].ContextMap()["error"], "no space")
+		require.ErrorIs(t, s.Close(), errStale)
+		assert.Contains(t, d.logged.All()[0].ContextMap()["error"], "no space")
 
 		s = open(t, s.cfg)
 		assert.True(t, bytes.Equal(want, read(t, s, 0, len(want))))
@@ -228,15 +228,15 @@ func TestStopAfterALongTrimIsBrief(t *testing.T) {
 		s, d := scattered(t, 40*mostPieces)
 		trim(t, s, 0, s.Size())
 		began := time.Now()
-		require.NoError(t, s.Close())
+		require.ErrorIs(t, s.Close(), errStale)
 		assert.Less(t, time.Since(began), 15*time.Second)
-		assert.Equal(t, 1, d.warnings.FilterField(zap.Error(errStale)).Len())
+		assert.Zero(t, d.logged.Len())
 
 		s = open(t, s.cfg)
 		assert.True(t, isZero(read(t, s, 0, int(s.Size()))))
 		time.Sleep(time.Minute)
 		require.NoError(t, s.Close())
 		assert.True(t, isZero(d.files["image"].durable))
-		assert.Equal(t, 1, d.warnings.Len())
+		assert.Equal(t, 1, d.logged.FilterMessage("zeroing of trimmed blocks is complete").Len())
 	})
 }
