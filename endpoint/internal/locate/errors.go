@@ -40,20 +40,30 @@ type searchError struct {
 	triedAll bool // false if the race was canceled before every attempt had started
 }
 
-// Error gives each cause once. The caller names the address that was tried first, so only the other causes come with theirs.
+// Error gives each cause and each address once. The caller names the address that was tried first, so only the other causes come with
+// theirs. Any other address that has failed in several ways is listed with the attempt that got furthest.
 func (s *searchError) Error() string {
-	var causes []string
+	var causes, others []string
 	var first string
-	addresses := make(map[string][]string)
+	furthest := make(map[string]string)
 	s.eachCause(func(cause, address string) {
 		first = cmp.Or(first, address)
-		if !slices.Contains(causes, cause) {
-			causes = append(causes, cause)
+		if address == first || address == "" {
+			causes = appendNew(causes, cause)
+			return
 		}
-		if cause != causes[0] && address != first && address != "" && !slices.Contains(addresses[cause], address) {
-			addresses[cause] = append(addresses[cause], address)
+		others = appendNew(others, address)
+		if known, ok := furthest[address]; !ok || progress(cause) > progress(known) {
+			furthest[address] = cause
 		}
 	})
+	addresses := make(map[string][]string)
+	for _, address := range others {
+		if cause := furthest[address]; cause != causes[0] {
+			causes = appendNew(causes, cause)
+			addresses[cause] = append(addresses[cause], address)
+		}
+	}
 	if i := slices.Index(causes, noResponse); i > 0 && len(addresses[noResponse]) == 0 { // that address has responded to another attempt
 		causes = slices.Delete(causes, i, i+1)
 	}
@@ -81,7 +91,26 @@ func (s *searchError) eachCause(visit func(cause, address string)) {
 	}
 }
 
-const noResponse = "no response"
+const (
+	noResponse  = "no response"
+	closedEarly = "connection closed before the handshake (is the peer starting, or behind a proxy?)"
+)
+
+// progress ranks a result of briefCause by how far its attempt got. An unusual cause says the most, and ranks highest.
+func progress(cause string) int {
+	usual := []string{noResponse, syscall.ENETUNREACH.Error(), syscall.EHOSTUNREACH.Error(), syscall.ECONNREFUSED.Error(), closedEarly}
+	if i := slices.Index(usual, cause); i >= 0 {
+		return i
+	}
+	return len(usual)
+}
+
+func appendNew(list []string, s string) []string {
+	if slices.Contains(list, s) {
+		return list
+	}
+	return append(list, s)
+}
 
 // briefCause reduces the usual failures of a dial to a few words.
 func briefCause(err error) string {
@@ -91,7 +120,7 @@ func briefCause(err error) string {
 		}
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
-		return "connection closed before the handshake (is the peer starting, or behind a proxy?)"
+		return closedEarly
 	}
 	if isTimeout(err) && !errors.Is(err, errNoHandshake) {
 		return noResponse
