@@ -42,7 +42,8 @@ func TestPeerThatHasGoneHoldsASenderOnce(t *testing.T) {
 						blocked += sendBlocks(sender, to)
 						time.Sleep(500 * time.Millisecond)
 					}
-					attempt := 8 * linkDelay
+					const retryPause = 16 * time.Millisecond // a backlog can fill just as one search has ended, and the next waits this long
+					attempt := retryPause + 8*linkDelay
 					if name == "silent" {
 						attempt = 250 * time.Millisecond
 					}
