@@ -15,13 +15,9 @@ import (
 // soon bounds a call that must not wait for the network. It is generous because the machine may be busy.
 const soon = 5 * time.Second
 
-// within runs f and fails the test if it takes longer than limit. In real time, that needs the quiet machine of the release tier.
-// Lower tiers only notice a hang.
+// within runs f and fails the test if it takes longer than limit.
 func within(t testing.TB, limit time.Duration, what string, f func()) {
 	t.Helper()
-	if !inBubble() && !testenv.AtLeast(t, testenv.Release) {
-		limit = max(limit, patience)
-	}
 	begin := time.Now()
 	f()
 	require.Less(t, time.Since(begin), limit, what)

@@ -106,10 +106,8 @@ func TestNobodyNoticesACut(t *testing.T) {
 			assert.Zero(t, o.Result.Lost+o.Doubled, "puts that the target was not told of, or more than once")
 			assert.Positive(t, o.Verified)
 			assert.Zero(t, o.Ended, "endpoints given up")
-			if testenv.AtLeast(t, testenv.Release) { // both depend on the machine's speed
-				assert.Less(t, o.Stall, 1500*time.Millisecond)
-				assert.NotEqual(t, lab.Never, o.Back, "the rail is used again")
-			}
+			assert.Less(t, o.Stall, 1500*time.Millisecond, "traffic resumes while the rail is still cut")
+			assert.NotEqual(t, lab.Never, o.Back, "the rail is used again")
 			t.Logf("stall %v, full %v, back %v, longest put %v, lives lost %d, of them for nothing %d", o.Stall, o.Full, o.Back,
 				o.Longest(), o.Lives, o.False)
 			if t.Failed() {
