@@ -3,6 +3,7 @@ package judge
 import (
 	"cmp"
 	"fmt"
+	"strconv"
 	"time"
 
 	"railyard/test/releases/internal/history"
@@ -79,27 +80,51 @@ func (f Figures) String() string {
 		f.NeighborGap.Seconds(), f.Terminated.Seconds(), f.Shutdown.Seconds(), f.ShutdownErrors, f.Warnings)
 }
 
+// Figure is the name of a column.
+type Figure string
+
+// The figures, as in Heading.
+const (
+	Processed    Figure = "processed"
+	Failed       Figure = "failed"
+	Unanswered   Figure = "unanswered"
+	BystanderGap Figure = "bystander-gap"
+	NeighborGap  Figure = "neighbor-gap"
+	Terminated   Figure = "Terminated"
+	Shutdown     Figure = "Shutdown"
+	Errors       Figure = "errors"
+	Warnings     Figure = "warnings"
+)
+
+// Difference is a figure that is worse in one run than in another.
+type Difference struct {
+	Figure  Figure
+	Is, Was string
+}
+
+func (d Difference) String() string { return fmt.Sprintf("%s %s (was %s)", d.Figure, d.Is, d.Was) }
+
 // WorseThan lists the figures that are worse than another release's, by more than runs of one release vary.
-func (f Figures) WorseThan(other Figures) (list []string) {
-	count := func(name string, ours, theirs int, worse bool) {
+func (f Figures) WorseThan(other Figures) (list []Difference) {
+	count := func(figure Figure, ours, theirs int, worse bool) {
 		if worse {
-			list = append(list, fmt.Sprintf("%s %d (was %d)", name, ours, theirs))
+			list = append(list, Difference{figure, strconv.Itoa(ours), strconv.Itoa(theirs)})
 		}
 	}
-	duration := func(name string, ours, theirs time.Duration) {
+	duration := func(figure Figure, ours, theirs time.Duration) {
 		if ours > theirs*11/10+prompt {
-			list = append(list, fmt.Sprintf("%s %.1f (was %.1f)", name, ours.Seconds(), theirs.Seconds()))
+			list = append(list, Difference{figure, fmt.Sprintf("%.1f", ours.Seconds()), fmt.Sprintf("%.1f", theirs.Seconds())})
 		}
 	}
-	count("processed", f.Processed, other.Processed, f.Processed < other.Processed*9/10)
-	count("failed", f.Failed, other.Failed, f.Failed > (other.Failed*11+5)/10) // a tenth more, rounded
-	count("unanswered", f.Unanswered, other.Unanswered, f.Unanswered > other.Unanswered)
-	duration("bystander-gap", f.BystanderGap, other.BystanderGap)
-	duration("neighbor-gap", f.NeighborGap, other.NeighborGap)
-	duration("Terminated", f.Terminated, other.Terminated)
-	duration("Shutdown", f.Shutdown, other.Shutdown)
-	count("errors", f.ShutdownErrors, other.ShutdownErrors, f.ShutdownErrors > other.ShutdownErrors)
-	count("warnings", f.Warnings, other.Warnings, f.Warnings > 2*other.Warnings)
+	count(Processed, f.Processed, other.Processed, f.Processed < other.Processed*9/10)
+	count(Failed, f.Failed, other.Failed, f.Failed > (other.Failed*11+5)/10) // a tenth more, rounded
+	count(Unanswered, f.Unanswered, other.Unanswered, f.Unanswered > other.Unanswered)
+	duration(BystanderGap, f.BystanderGap, other.BystanderGap)
+	duration(NeighborGap, f.NeighborGap, other.NeighborGap)
+	duration(Terminated, f.Terminated, other.Terminated)
+	duration(Shutdown, f.Shutdown, other.Shutdown)
+	count(Errors, f.ShutdownErrors, other.ShutdownErrors, f.ShutdownErrors > other.ShutdownErrors)
+	count(Warnings, f.Warnings, other.Warnings, f.Warnings > 2*other.Warnings)
 	return list
 }
 
