@@ -40,6 +40,8 @@ type Message struct {
 	Offered, Returned, Completed time.Duration
 	// Arrived is when its target's node decoded it, or else when it was received.
 	Arrived time.Duration
+	// Strayed is when a process decoded it that does not have the address to which it was sent.
+	Strayed time.Duration
 	// Posted is when it entered a mailbox that reports that.
 	Posted time.Duration
 	// Its actor worked on it from Started to Done.

@@ -16,6 +16,14 @@ func (r *run) checkCell() {
 	r.checkGoodbye()
 	r.checkNeighbor()
 	r.checkWarnings()
+	r.checkCarried()
+	switch r.Cell.Shape {
+	case program.Import:
+		r.checkOtherClient()
+	case program.Archive:
+		r.checkBudget()
+	default:
+	}
 }
 
 // hubAbsence returns the time from the start of the hub's Shutdown until its next process is in reach, if there is any.
@@ -94,7 +102,10 @@ func (r *run) foundNoHub(node int) bool {
 func (r *run) warranted(node int, warning string) bool {
 	switch warning {
 	case "cannot connect to peer":
-		return node >= program.Newcomer && program.IsVisitor(node) && r.foundNoHub(node)
+		return r.Nodes[node].Fate == program.Finishes && r.foundNoHub(node) // the newcomers, and short jobs
+	case "rail has never connected; still retrying": // for rail.Config.ReportAfter, which the pauses between its attempts can add up to
+		const reportAfter = 5 * time.Second
+		return r.warranted(node, "cannot connect to peer") && r.met(pair{node, program.Hub})-r.bySender[node][0].Offered >= reportAfter
 	case "an actor is stuck or too slow for its messages": // "A message has waited for 10 s."
 		return slices.ContainsFunc(r.all, func(m *history.Message) bool {
 			return m.To == node && m.Arrived != 0 && m.Started-m.Arrived >= 10*time.Second

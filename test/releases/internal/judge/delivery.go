@@ -26,6 +26,7 @@ func (r *run) checkDelivery() {
 		r.checkOutcome(m)
 		if m.Op == program.Notice {
 			r.checkNotice(m)
+			r.checkResults(m)
 			continue
 		}
 		if m.Started == 0 || m.Actor == "" || m.Op == program.Ask || r.pooled(m) { // each Ask has a goroutine of its own

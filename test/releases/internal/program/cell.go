@@ -160,6 +160,16 @@ func (c Cell) addShape(p *Program) {
 		c.addOneSided(p, Flow{To: p.addConsumer(Hub), Op: Get})
 	case Upload:
 		c.addUploads(p)
+	case Import:
+		c.addImport(p)
+	case Failover:
+		c.addFailover(p)
+	case Dispatcher:
+		c.addDispatcher(p)
+	case ShortJobs:
+		c.addShortJobs(p)
+	case Archive:
+		c.addArchive(p)
 	}
 }
 
@@ -259,7 +269,7 @@ func (c Cell) addTrouble(p *Program, node int) {
 	case Killed:
 		n.Fate, n.At = Crashes, troubleAt
 	case Stopped:
-		n.Fate, n.At = ShutsDown, troubleAt
+		n.Fate, n.At = ShutsDown, c.stopAt(node)
 	case Restarted:
 		n.Fate, n.At, n.Down = ShutsDown, troubleAt, 20*sec
 	case Revived:

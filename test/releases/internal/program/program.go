@@ -27,6 +27,8 @@ type Program struct {
 	Horizon time.Duration
 	// Timed marks a program without faults, whose groups are compared with an earlier release for throughput.
 	Timed bool
+	// HeapPeak is a time at which the heap is measured besides the regular ones, or 0.
+	HeapPeak time.Duration
 
 	Nodes   []Node // Nodes[0] is the hub, which takes part in every group and ends only in a cell
 	Targets []Target
@@ -91,6 +93,9 @@ type Node struct {
 	Old bool
 	// Watches has the node watch the first actor of Targets[0].
 	Watches bool
+	// Service gives the node a further address, which senders use for its actors. The second process has that address on another host.
+	// The first host then returns as a standby, with the same actors and only its own addresses.
+	Service bool
 }
 
 // AllRails as Outage.Rail cuts every NIC of the nodes.
@@ -125,6 +130,7 @@ type Target struct {
 	Behavior Behavior
 	Actors   int
 	Control  bool          // its actors are in Config.ControlActors
+	Spawned  bool          // its flow spawns its actor from another node, under a generated name
 	Delay    time.Duration // for each message
 	Rate     int           // bytes per second, or 0 for no limit
 	Pauses   []Pause
@@ -227,6 +233,12 @@ type Flow struct {
 	InBursts bool
 	// Announce makes each put an upload. After an error, its writer begins again.
 	Announce Announcement
+	// DecodeRate is how many bytes of its messages the receiver decodes in a second, or 0 if that takes no time.
+	DecodeRate int
+	// Allocates has the serializer return new memory for each message, as JSON does. Otherwise a queued message may take none.
+	Allocates bool
+	// Results is how often the worker of a Watch responds, if more than once.
+	Results int
 }
 
 // Bytes returns how much the flow sends.

@@ -106,7 +106,8 @@ func (c Cell) String() string {
 }
 
 var (
-	shapes   = []Shape{Server, LongPoll, Publisher, Rounds, Job, Pipeline, Splitter, Master, Streamer, Region, Upload}
+	shapes = []Shape{Server, LongPoll, Publisher, Rounds, Job, Pipeline, Splitter, Master, Streamer, Region, Upload,
+		Import, Failover, Dispatcher, ShortJobs, Archive}
 	troubles = []Trouble{Healthy, Slow, SlowLink, Hung, CutOff, Silent, Replaced, Killed, Stopped, Restarted, Revived, Late, Absent}
 	ends     = []End{RunsOn, RestartsEarly, RestartsLate}
 )
@@ -147,12 +148,14 @@ func (c Cell) Short() bool {
 	return true
 }
 
-// TroubledNodes returns the nodes that have the cell's trouble, all at the same time.
+// TroubledNodes returns the nodes that have the cell's trouble.
 func (c Cell) TroubledNodes() []int {
-	if c.Shape == Rounds {
-		return []int{Troubled, cellNodes, cellNodes + 1}
+	further := map[Shape]int{Rounds: 2, Archive: readers - 1}[c.Shape]
+	nodes := []int{Troubled}
+	for i := range further {
+		nodes = append(nodes, cellNodes+i)
 	}
-	return []int{Troubled}
+	return nodes
 }
 
 // troubledIsClient reports whether the troubled node only makes requests, and has no actor.
@@ -161,6 +164,9 @@ func (c Cell) troubledIsClient() bool {
 }
 
 func (c Cell) meaningful() bool {
+	if f, ok := focuses[c.Shape]; ok {
+		return f.includes(c)
+	}
 	switch {
 	case c.troubledIsClient() && slices.Contains([]Trouble{Hung, Replaced, Late, Absent}, c.Trouble):
 		return false // only a node's first process makes requests

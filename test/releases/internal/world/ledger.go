@@ -32,7 +32,7 @@ func newLedger(p *program.Program, trace bool) *ledger {
 	messages, largest := 0, 0
 	for _, f := range p.Flows {
 		t := p.Targets[f.To]
-		each := 1 + len(f.Also) + f.Hops*max(t.Parts, 1) + followers
+		each := 1 + len(f.Also) + f.Hops*max(t.Parts, 1) + f.Results + followers
 		if f.Announce != program.Unannounced {
 			each = uploadAttempts * messagesPerUpload
 		}
@@ -173,35 +173,4 @@ func (l *ledger) quiet(moot func(*history.Message) bool) bool {
 		}
 	}
 	return true
-}
-
-// note is a message of a type that has a serializer.
-type note struct{ payload []byte }
-
-// Serializer is an actors.Serializer. A node decodes a message when it arrives, however long it then waits for its actor.
-type Serializer struct {
-	ledger *ledger
-	node   int
-}
-
-func (Serializer) Name() string { return "notes" }
-
-// TypeName accepts notes.
-func (Serializer) TypeName(message any) string {
-	if _, ok := message.(*note); ok {
-		return "note"
-	}
-	return ""
-}
-
-// Encode returns the note's bytes.
-func (Serializer) Encode(message any) ([]byte, error) { return message.(*note).payload, nil }
-
-// Decode returns a note. A sender decodes too, to report a message as undelivered.
-func (s Serializer) Decode(_ string, payload []byte) (any, error) {
-	n := &note{payload}
-	if m := s.ledger.recordOf(n); m.To == s.node {
-		s.ledger.arrived(m)
-	}
-	return n, nil
 }

@@ -49,5 +49,5 @@ func (w *world) restart(node int) {
 	}
 	p.exit(false)
 	time.Sleep(2 * time.Second)
-	w.launch(node)
+	w.launch(node, primary)
 }

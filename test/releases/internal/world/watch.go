@@ -67,9 +67,12 @@ func (v *watch) work(c actor.Context) {
 	w.received(request, payloadOf(c.Message()))
 	draft := history.Message{Flow: v.flow, Op: program.Post, Size: v.Reply, From: request.To, To: request.From, Sender: v.worker,
 		Actor: v.watcher, Target: history.None, Parent: request.ID, Call: history.None}
-	reply := w.offer(draft)
-	c.Respond(&note{w.payload(reply)})
-	w.returned(reply)
+	var reply *history.Message
+	for range max(v.Results, 1) {
+		reply = w.offer(draft)
+		c.Respond(&note{w.payload(reply)})
+		w.returned(reply)
+	}
 	draft.Op, draft.Size, draft.Parent = program.Notice, 0, reply.ID
 	v.notice.Store(w.offer(draft))
 	c.Stop(c.Self())

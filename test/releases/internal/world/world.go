@@ -61,10 +61,14 @@ func run(p *program.Program, subject, partner Starter, trace bool) *history.Hist
 	for sampleAt := sampleEvery / 2; w.now() < p.Horizon+settleWithin; {
 		time.Sleep(time.Second)
 		settled := w.running.Load() == 0 && w.quiet(w.moot)
-		if settled || w.now() >= sampleAt {
+		due, atPeak := w.now() >= sampleAt, w.now()-time.Second < p.HeapPeak && p.HeapPeak <= w.now()
+		if settled || due || atPeak {
 			sample := history.HeapSample{Bytes: liveHeap() - before}
 			w.stamp(&sample.At)
+			w.tracef("the heap has grown by %s", program.Size(sample.Bytes))
 			h.Heap = append(h.Heap, sample)
+		}
+		if due {
 			sampleAt += sampleEvery
 		}
 		if settled {
@@ -89,7 +93,7 @@ func (w *world) allocateRegions() {
 
 func (w *world) begin() {
 	for node := range w.Nodes {
-		w.launch(node)
+		w.launch(node, primary)
 	}
 	if w.Cell != nil {
 		w.relive(w.Cell.Past)
