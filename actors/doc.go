@@ -54,6 +54,8 @@
 //
 // # Callbacks
 //
-// Serializers, [Config.Authorize], the root context's sender middleware, and subscribers to refused messages run in a connection's
-// reader, and must not block. Mailboxes, dispatchers and routers may block.
+// Serializers, [Config.Authorize], the root context's sender middleware, and subscribers to refused messages normally run in a
+// connection's reader, and must not block. For a message of over 32 KiB that is slow to decode, and those behind it, they run in another
+// goroutine. Either way, a message counts as delivered only once it is decoded and in its mailbox. Mailboxes, dispatchers and routers may
+// block.
 package actors

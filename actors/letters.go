@@ -122,14 +122,21 @@ func (n *Node) returned(to *endpoint.Endpoint, m *endpoint.Outgoing, err error) 
 		return // both ends learn that the endpoint has ended; what was refused is a dead letter here already
 	}
 	target := actor.NewPID(m.Address, m.Target.S)
-	message, errDecode := n.codec.Decode(m.Type.S, m.Payload, len(m.Payload) > wire.MaxInline)
+	var message any
+	var errDecode error
+	local := errors.Is(err, endpoint.ErrOwnAddress)
+	if local {
+		message, errDecode = n.codec.Decode(m.Type.S, m.Payload, len(m.Payload) > wire.MaxInline)
+	} else {
+		message, errDecode = n.decodeForReport(m)
+	}
 	if errDecode != nil {
 		n.undelivered(to, target, letter{
 			message: &Undecoded{Type: m.Type.S, Size: len(m.Payload), Cause: errDecode}, sender: n.senderOf(m),
 		}, err)
 		return
 	}
-	if errors.Is(err, endpoint.ErrOwnAddress) {
+	if local {
 		n.loopBack(m, message)
 		return
 	}

@@ -11,8 +11,8 @@ import (
 const (
 	// blockedValidity is how long a Blocked notice holds without the next one.
 	blockedValidity = 2 * StallReport
-	// maxBlockedSpans is enough for the gaps between the spans to add up to more than stuckAfter.
-	maxBlockedSpans = int(2 * stuckAfter / StallReport)
+	// maxBlockedSpans is enough for the gaps between the spans to add up to more than StuckAfter.
+	maxBlockedSpans = int(2 * StuckAfter / StallReport)
 )
 
 // blockedSpans holds the latest periods in which the peer has waited for credit, oldest first.
@@ -53,10 +53,10 @@ func (o *Outbox) Blocks() bool { return slices.ContainsFunc(o.queues.all, (*queu
 
 func (q *queue) blocks() bool { return q.entries.Len() > q.accepted }
 
-// blocksAtStuckActor reports whether such a wait has outlasted stuckAfter without progress, as that of a sender with a context can. It may
+// blocksAtStuckActor reports whether such a wait has outlasted StuckAfter without progress, as that of a sender with a context can. It may
 // be part of a deadlock that the nodes cannot see, and that only another sender can break.
 func (o *Outbox) blocksAtStuckActor(now time.Duration) bool {
 	return slices.ContainsFunc(o.queues.all, func(q *queue) bool {
-		return q.blocks() && now-q.createdAt >= stuckAfter && o.stuck(now, q.head().target.S)
+		return q.blocks() && now-q.createdAt >= StuckAfter && o.stuck(now, q.head().target.S)
 	})
 }

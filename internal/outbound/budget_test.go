@@ -78,10 +78,10 @@ func TestNothingIsParkedForAStuckActor(t *testing.T) {
 	o.notice(Notice{Kind: Pause, Actor: "a"})
 	require.NoError(t, o.send(message("a", part)))
 	o.notice(Notice{Kind: Stall, Actor: "a"})
-	o.now += stuckAfter
+	o.now += StuckAfter
 	require.ErrorIs(t, o.send(message("a", part)), rma.ErrWindowFull)
 	o.processed("a", 0)
-	o.now += stuckAfter - 1
+	o.now += StuckAfter - 1
 	require.NoError(t, o.send(message("a", part)), "an older peer reports no stall")
 	o.now++
 	require.ErrorIs(t, o.send(message("a", part)), rma.ErrWindowFull)
@@ -92,7 +92,7 @@ func TestAWaitCycleMayParkForAStuckActor(t *testing.T) {
 	o.notice(Notice{Kind: Pause, Actor: "a"})
 	w := o.wait(message("a", part), true)
 	o.notice(Notice{Kind: Stall, Actor: "a"})
-	o.now += stuckAfter
+	o.now += StuckAfter
 	o.Release(o.now, &w.Waiter)
 	require.Equal(t, succeeded, w.results)
 }

@@ -67,9 +67,9 @@ func TestWhatEachSenderDoesWithoutCredit(t *testing.T) {
 			[]outcome{kept, kept, keptAtDeadline, waits, kept}},
 		{"the actor has its share", func(o *testOutbox) { o.fill("a") },
 			[]outcome{refused, kept, waits, waits, refused}},
-		{"the actor has stalled", func(o *testOutbox) { o.stall("a"); o.now += stuckAfter / 2 },
+		{"the actor has stalled", func(o *testOutbox) { o.stall("a"); o.now += StuckAfter / 2 },
 			[]outcome{kept, kept, keptAtDeadline, waits, kept}},
-		{"the actor is stuck", func(o *testOutbox) { o.stall("a"); o.now += stuckAfter },
+		{"the actor is stuck", func(o *testOutbox) { o.stall("a"); o.now += StuckAfter },
 			[]outcome{refused, kept, refused, waits, refused}},
 		{"the peer is silent", func(o *testOutbox) {
 			o.s = newTestOutbox(o.t, "peer", o.budget).s // it has no rail

@@ -23,21 +23,21 @@ func (o *testOutbox) pass(w *testWaiter, limit time.Duration, each func()) time.
 }
 
 func TestAPlainSenderWaitsUntilItsTargetIsStuck(t *testing.T) {
-	const never = 10 * stuckAfter
+	const never = 10 * StuckAfter
 	for name, k := range map[string]struct {
 		size uint64
 		peer func(o *testOutbox)
 		want time.Duration
 	}{
-		"stuck":                       {window, func(*testOutbox) {}, stuckAfter},
+		"stuck":                       {window, func(*testOutbox) {}, StuckAfter},
 		"slow":                        {window, func(o *testOutbox) { o.processed("a", 0) }, never},
-		"idle beside stuck actors":    {0, func(o *testOutbox) { o.processed("a", 0) }, stuckAfter},
+		"idle beside stuck actors":    {0, func(o *testOutbox) { o.processed("a", 0) }, StuckAfter},
 		"idle beside slow actors":     {0, func(o *testOutbox) { o.processed("a", 0); o.notice(Notice{Kind: Moving}) }, never},
-		"stuck beside slow actors":    {0, func(o *testOutbox) { o.notice(Notice{Kind: Moving}) }, stuckAfter},
+		"stuck beside slow actors":    {0, func(o *testOutbox) { o.notice(Notice{Kind: Moving}) }, StuckAfter},
 		"behind a transfer that lags": {window, func(o *testOutbox) { o.unacked.counted = unackedStep }, never},
 		"stuck beside later transfers": {window, func(o *testOutbox) {
 			o.unacked.counted = uint64(o.now/(10*time.Second)%2) * unackedStep
-		}, stuckAfter},
+		}, StuckAfter},
 	} {
 		o := newBudgetedOutbox(t, NewBudget(0, 8*window), k.size)
 		o.s.SetProtocol(feature.Protocol{Features: newestFeatures})
@@ -58,12 +58,12 @@ func TestALongDeadlineOutlastsAStuckTarget(t *testing.T) {
 	o.stall("a")
 	w := o.wait(message("a", part), true)
 	w.Limit = time.Hour
-	o.pass(w, 10*stuckAfter, func() {})
+	o.pass(w, 10*StuckAfter, func() {})
 	require.Empty(t, w.results)
 }
 
 func TestOnlyACycleReleasesASender(t *testing.T) {
-	for length, want := range map[uint64]time.Duration{0: stuckAfter - growsWithin, 3: stuckAfter - growsWithin, MaxChain: stallAfter} {
+	for length, want := range map[uint64]time.Duration{0: StuckAfter - growsWithin, 3: StuckAfter - growsWithin, MaxChain: stallAfter} {
 		o := newBudgetedOutbox(t, NewBudget(window, 8*window), window)
 		o.s.SetProtocol(feature.Protocol{Features: newestFeatures})
 		o.notice(Notice{Kind: Pause, Actor: "a"})
@@ -100,7 +100,7 @@ func TestTerminatedFollowsKeptMessagesUntilItsWatcherIsStuck(t *testing.T) {
 		for queued() {
 			o.tick()
 		}
-		require.InDelta(t, stuckAfter, o.now-began, float64(stallAfter))
+		require.InDelta(t, StuckAfter, o.now-began, float64(stallAfter))
 		require.Zero(t, o.deadline())
 	}
 }
@@ -117,11 +117,11 @@ func TestShutdownGivesUpOnlyOnStuckTargets(t *testing.T) {
 	began := o.now
 	o.now += 2 * wait
 	o.processed("a", 0)
-	require.Equal(t, began+stuckAfter, o.GivesUpAt(o.now, wait), "an idle target must not prolong the wait")
+	require.Equal(t, began+StuckAfter, o.GivesUpAt(o.now, wait), "an idle target must not prolong the wait")
 
 	movedAt := o.now
 	o.now += StallReport
 	o.notice(Notice{Kind: Stall, Actor: "a"})
-	require.Equal(t, movedAt+stuckAfter, o.GivesUpAt(o.now, 0))
+	require.Equal(t, movedAt+StuckAfter, o.GivesUpAt(o.now, 0))
 	require.Equal(t, movedAt+wait, o.GivesUpAt(o.now, wait))
 }

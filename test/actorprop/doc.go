@@ -12,7 +12,8 @@
 // that stop, panic, restart, forward and route. life_test.go is a third, of what runs on each incarnation while names are reused;
 // incarnation_test.go has its actor and oracle. Run it with -race too. cycles_test.go is a fourth, that Awaits end
 // although they wait for each other across nodes with little memory. cancel_test.go is a fifth, of which handlers learn of a cancel or a
-// lost caller, and how soon. stress_test.go mixes the same events in real time:
+// lost caller, and how soon. documents_test.go is a sixth, of messages that take time to decode; documents_site_test.go has its nodes and
+// record. stress_test.go mixes the same events in real time:
 //
 //	GOMAXPROCS=16 go test -race ./test/actorprop -run Stress -stress 10m -timeout 15m
 package main

@@ -34,7 +34,7 @@ type World struct {
 // Counts is what happened in a world, or in many.
 type Counts struct {
 	Seeds, Steps                              uint64
-	Messages, Large, System                   uint64
+	Messages, Large, System, Decoded          uint64
 	Puts, Gets, Flushes, Fenced, Notified     uint64
 	Good, Canceled, Revoked, Refused, Unknown uint64
 	Over, Vectored, BadMemory                 uint64

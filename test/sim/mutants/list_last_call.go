@@ -16,7 +16,7 @@ var lastCallMutants = []mutant{
 	lastCallMutant("starts-queued-work", "work that was queued at the last call begins afterwards, and is not waited for", "last_call.go",
 		"case o.state == opActive:", "case o.state == opActive && !«on»:"),
 	lastCallMutant("answered-early", "the peer is told that the transfers have ended while they are in flight", "last_call.go",
-		"return len(c.begun) > 0\n", "return len(c.begun) > 0 && !«on»\n"),
+		"o != nil && o.state != opGated", "«old» && !«on»"),
 	lastCallMutant("holds-queued-request", "an operation is held although its request is queued, and leaves all the same", "last_call.go",
 		"return o.frames > 0", "«old» && !«on»"),
 	lastCallMutant("stops-sent-message", "a large message is said not to have arrived although all its bytes have left", "last_call.go",

@@ -1,0 +1,125 @@
+package main
+
+import (
+	"time"
+
+	"railyard/endpoint/session"
+	"railyard/internal/sessionapi"
+)
+
+// couriers is an end's owner of the couriers, which deliver the messages that ask for a receipt.
+type couriers struct {
+	e        *End
+	readers  []func() // those that wait for the couriers to catch up
+	declines bool     // the end has made its last call
+	// deliveredAt has the times at which messages were delivered whose receipts have yet to arrive.
+	deliveredAt []time.Duration
+}
+
+// SlowToDecode implements sessionapi.CourierOwner. Half of the load's types are slow.
+func (t *couriers) SlowToDecode(typeName string, _ []byte, _ bool) bool {
+	return typeName == "type1" || typeName == "type2"
+}
+
+// StartCourier implements sessionapi.CourierOwner.
+func (t *couriers) StartCourier(c sessionapi.Courier[session.Delivery]) {
+	t.e.node.soon("courier", func() { t.step(c) })
+}
+
+func (t *couriers) step(c sessionapi.Courier[session.Delivery]) {
+	e := t.e
+	quick, slow := c.Next(e.now())
+	e.pump()
+	t.releaseReaders()
+	switch {
+	case slow:
+		e.node.after(e.w.between(0, 2*time.Millisecond), "slot", func() { t.decode(c) })
+	case len(quick) > 0:
+		e.node.soon("courier delivers", func() {
+			for i := range quick {
+				t.deliver(&quick[i])
+			}
+			e.node.soon("courier", func() { t.step(c) })
+		})
+	}
+}
+
+func (t *couriers) decode(c sessionapi.Courier[session.Delivery]) {
+	e := t.e
+	d := c.TakeSlow()
+	if d == nil {
+		t.step(c)
+		return
+	}
+	if t.declines {
+		e.w.violate("%s begins to decode a message to %s after its last call", e, d.Target)
+	}
+	e.node.after(e.w.between(0, 10*time.Millisecond), "decoded", func() {
+		if !e.ended || e.w.chance(0.5) { // an endpoint may notice the end first, or the result
+			t.deliver(d)
+			t.deliveredAt = append(t.deliveredAt, e.w.now)
+			e.w.Count.Decoded++
+		}
+		e.node.soon("courier", func() { t.step(c) })
+	})
+}
+
+func (t *couriers) deliver(d *session.Delivery) {
+	if t.e.over {
+		t.e.w.violate("%s: a courier delivers a message to %s, although the session is still", t.e, d.Target)
+	}
+	t.e.app.delivered(d)
+}
+
+// await has a reader go on once the couriers have caught up.
+func (t *couriers) await(then func()) {
+	t.readers = append(t.readers, then)
+	t.releaseReaders()
+}
+
+func (t *couriers) releaseReaders() {
+	if sessionapi.Of(t.e.s).CouriersBehind() {
+		return
+	}
+	for _, then := range t.readers {
+		t.e.node.soon("caught up", then)
+	}
+	t.readers = nil
+}
+
+// decline precedes the end's last call.
+func (t *couriers) decline() {
+	t.e.note("declines the messages that are slow to decode")
+	t.declines = true
+	sessionapi.Of(t.e.s).DeclineSlowMessages()
+	t.e.pump()
+}
+
+// receiveReceipt passes a receipt to the session. Without faults, it must not have waited for the peer's own messages.
+func (t *couriers) receiveReceipt(payload []byte) {
+	e, w := t.e, t.e.w
+	if peer := &e.peer.couriers; w.opt.MaxReceiptDelay > 0 {
+		if delay := w.now - peer.deliveredAt[0]; delay > w.opt.MaxReceiptDelay {
+			w.violate("%s has waited %s for the receipt of a delivered message; that may last %s", e, delay, w.opt.MaxReceiptDelay)
+		}
+		peer.deliveredAt = peer.deliveredAt[1:]
+	}
+	sessionapi.Of(e.s).HandleReceipt(e.now(), payload)
+	e.pump()
+}
+
+// floodedLine is a world without faults, in which both ends send far more messages than their one rail carries.
+func (o *Options) floodedLine() {
+	o.oneCut()
+	o.Lanes = 1
+	o.Faults = Faults{}
+	o.MinRate, o.MaxRate = 2e6, 4e6
+	o.MinBuffer, o.MaxBuffer = 16<<10, 32<<10
+	o.Load.Messages, o.Load.Large, o.Load.Puts, o.Load.Gets = 20, 1, 0, 0
+	o.Load.Tiny = false
+	o.Load.Budget = 4 << 20
+	o.often(time.Millisecond, 20)
+	o.Length = 100 * time.Millisecond
+	o.MaxStall = 0
+	o.MaxReceiptDelay = 400 * time.Millisecond
+}

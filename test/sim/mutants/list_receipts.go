@@ -1,0 +1,24 @@
+package main
+
+func receiptMutant(name, profile, bug, file, old, changed string) mutant {
+	return mutant{name: "receipt-" + name, rule: "12", profile: profile, bug: bug, edits: []edit{{"endpoint/session/" + file, old, changed}}}
+}
+
+var receiptMutants = []mutant{
+	receiptMutant("not-awaited", "receipts", "a message is confirmed before it is decoded", "receipt.go",
+		"o.frames++", "if «on» { m.receipt = receiptReceived } else { «old» }"),
+	receiptMutant("passes-small-messages", "receipts", "a receipt confirms the undelivered messages behind its own", "courier.go",
+		"c.quick = len(c.batch) > 0", "«old»; if «on» && c.pending != 0 { s.sendReceipt(c.pending, false); c.pending = 0 }"),
+	receiptMutant("never-declined", "last-calls", "a node decodes its whole backlog after its last call", "courier.go",
+		"t.declining = true", "t.declining = !«on»"),
+	receiptMutant("declined-and-delivered", "last-calls", "a declined message is delivered, and goes to the next process too", "courier.go",
+		"len(h.queue) == 0 || t.declining", "«old» && !«on»"),
+	receiptMutant("late-placeholder-unanswered", "last-calls", "a message that arrives after the last call is waited for in vain",
+		"batch_reader.go", "s.couriers.declineIfLate(a)", "if !«on» { «old» }"),
+	receiptMutant("behind-flood", "flooded-line", "a receipt waits behind its node's own messages", "channel.go",
+		"m.system && m.target.S == sessionapi.ReceiptTarget", "«old» && !«on»"),
+	receiptMutant("still-in-mid-decode", "receipts", "the next session can begin while a courier of the last one delivers", "epoch.go",
+		"s.couriers.running > 0", "«old» && !«on»"),
+	receiptMutant("reader-passes-courier", "receipts", "a reader delivers a message while a courier decodes an earlier one", "inbox.go",
+		"a.hold.courier == nil", "(«old» || «on»)"),
+}
