@@ -22,6 +22,7 @@ type kind struct {
 	open       func(s *site, size int) transfer
 	background bool
 	continuous bool // transfers to different receivers share the rails, like TCP connections
+	pulled     bool // it begins when a request has reached the source
 	backlog    bool // it is many messages of the foreground's size
 	computes   bool // its receiver's CPU limits it, and not the rails
 }
@@ -29,11 +30,11 @@ type kind struct {
 var (
 	commonKinds = []kind{
 		{name: "put", open: func(s *site, size int) transfer { return openPut(s, size) }},
-		{name: "get", open: func(s *site, size int) transfer { return openGet(s, size) }},
+		{name: "get", pulled: true, open: func(s *site, size int) transfer { return openGet(s, size) }},
 		{name: "message", open: func(s *site, size int) transfer { return openMessage(s, zeros[:size]) }},
 		{name: "stream", open: openStream, continuous: true},
 	}
-	foregroundKinds = append([]kind{{name: "call", open: openCall}, {name: "reply", open: openReply}}, commonKinds...)
+	foregroundKinds = append([]kind{{name: "call", open: openCall}, {name: "reply", pulled: true, open: openReply}}, commonKinds...)
 	bulkKinds       = append([]kind{
 		{name: "background put", background: true, open: func(s *site, size int) transfer { return openPut(s, size, rma.Background()) }},
 		{name: "background get", background: true, open: func(s *site, size int) transfer { return openGet(s, size, rma.Background()) }},
@@ -98,6 +99,15 @@ func openMessage(s *site, message any) transfer {
 	once, arrived := confirmed(s, func() error { return s.source.Send(s.ctx, to, message) })
 	to = spawn(s.target, func(actor.Context) { arrived() })
 	return once
+}
+
+// openActor returns a function that sends a message of any size to one actor, and waits for its answer.
+func openActor(s *site) func(size int) error {
+	to := spawn(s.target, func(c actor.Context) { c.Respond(zeros[:1]) })
+	return func(size int) error {
+		_, err := s.source.Ask(s.ctx, to, zeros[:size])
+		return err
+	}
 }
 
 func openStream(s *site, size int) transfer {

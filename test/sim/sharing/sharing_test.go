@@ -3,6 +3,7 @@ package main
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -17,6 +18,19 @@ func TestAnInflatedDelayIsMeasuredAgain(t *testing.T) {
 	for range 10 {
 		requireSeed(t, 550196)
 	}
+}
+
+// Puts and gets of up to 16 KiB are written before larger ones. So if they keep a connection's buffer full, the larger ones wait.
+// docs/reference/limits.md states this.
+func TestKnownWeaknessPagesThatFillASendBufferStopLargerTransfers(t *testing.T) {
+	bulkBeside := func(buffer int) (bulk float64) {
+		c := smallTraffic{links: links{rails: 1, delay: 100 * time.Microsecond, buffer: buffer}, size: 8 << 10}
+		c.bulk, c.small = commonKinds[0], commonKinds[0]
+		synctest.Test(t, func(t *testing.T) { _, bulk = c.run(t) })
+		return bulk
+	}
+	require.Less(t, bulkBeside(smallInFlight/2), 0.02)
+	require.Greater(t, bulkBeside(2*smallInFlight), 0.1)
 }
 
 func TestAStreamsSmallestLargeWritePassesBulk(t *testing.T) { requireSeed(t, 880088) }

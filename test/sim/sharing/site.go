@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,6 +16,8 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/endpoint"
+	"railyard/rail"
+	"railyard/rail/railtest"
 )
 
 // site is two nodes. All payloads go from source to target.
@@ -27,11 +31,39 @@ type site struct {
 	streams        int
 }
 
-func newSite(t *testing.T, rails int, delay time.Duration) *site {
+// links describes the rails between the two nodes. They have totalRate together.
+type links struct {
+	rails  int
+	delay  time.Duration
+	buffer int // the bytes that one direction of a connection holds
+}
+
+// tunedBuffer is so large that only the session limits what is in flight.
+const tunedBuffer = 64 << 20
+
+func randomLinks(r *rand.Rand, buffer int) links {
+	return links{rails: 1 + r.IntN(3), delay: time.Duration(25+r.IntN(200)) * time.Microsecond, buffer: buffer}
+}
+
+func (l links) String() string {
+	return fmt.Sprintf("%d rails of %v with buffers of %d KiB", l.rails, l.delay, l.buffer>>10)
+}
+
+func newSite(t *testing.T, l links) *site {
 	s := &site{t: t}
 	s.ctx, s.cancel = context.WithTimeout(t.Context(), time.Minute)
-	cluster := actorstest.New(t, 2, actorstest.Rails(rails), actorstest.Links(delay, totalRate/rails),
-		actorstest.Configure(func(_ int, cfg *actors.Config) { cfg.Serializers = []actors.Serializer{slowCodec{s.ctx.Done()}} }))
+	network := railtest.NewNetwork(railtest.Buffer(l.buffer)) // a cluster's own has buffers of a fixed size
+	cluster := actorstest.New(t, 2, actorstest.Rails(l.rails), actorstest.Configure(func(_ int, cfg *actors.Config) {
+		cfg.Transports = []rail.Kind{network.Kind()}
+		cfg.Serializers = []actors.Serializer{slowCodec{s.ctx.Done()}}
+	}))
+	for from := range l.rails {
+		for to := range l.rails {
+			wire := network.Wire(cluster.Address(0, from), cluster.Address(1, to))
+			wire.Delay(railtest.Both, l.delay)
+			wire.Slow(railtest.Both, int(totalRate)/l.rails)
+		}
+	}
 	s.source = cluster.Node(0)
 	s.target = cluster.Node(1)
 	var err error
