@@ -111,7 +111,8 @@ func (h *host) try(options ...func(*Config)) (err error) {
 	if h.faulty != nil {
 		disk = h.faulty
 	}
-	cfg.Store, err = store.Open(store.Config{Disk: disk, Volume: 1, Size: int64(cfg.Settings.Size), Log: 1 << 20, Watch: cfg.Watch})
+	cfg.Store, err = store.Open(store.Config{Disk: disk, Volume: 1, Size: int64(cfg.Settings.Size), Log: cfg.Settings.Staging,
+		Watch: cfg.Watch})
 	require.NoError(h.t, err)
 	cfg.Node, err = actors.Start(cfg.System, actors.Config{Transports: []rail.Kind{h.network.Kind()}, Secret: []byte(h.t.Name()),
 		Rails: []rail.Binding{{Kind: railtest.KindPipe, Address: string(h.name)}}})

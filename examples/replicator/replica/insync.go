@@ -83,6 +83,13 @@ func (x *peer) caughtUp() bool {
 	return x.current() && !x.stalled() && x.durable+caughtUp >= x.p.m.last.Sequence && x.durable > 0
 }
 
+// replicating reports whether a record is still on its way to a quorum of the members in sync. Clients wait for that in any case, so the
+// time does not count against a handover or a change of members.
+func (p *primary) replicating(sequence uint64) bool {
+	_, disk := p.quorumOf(p.m.roster.InSync, p.m.roster.Quorum(), nil)
+	return disk < sequence && slices.ContainsFunc(p.peers, func(x *peer) bool { return x.counts() && x.durable < sequence && x.moving() })
+}
+
 // propose asks for the roster that is due, again and again until it has changed. It does so before the epoch is open too: the quorum
 // that opens it may need a member that was out of sync.
 func (p *primary) propose() {

@@ -44,6 +44,11 @@ func (r *ring) completed(item uint64) {
 	r.release()
 }
 
+// inFlight reports whether an item has a put that has not completed.
+func (r *ring) inFlight(item uint64) bool {
+	return slices.ContainsFunc(r.pieces, func(p piece) bool { return p.item == item && !p.completed })
+}
+
 // taken: the other end has taken all items up to this one.
 func (r *ring) taken(item uint64) {
 	for i := range r.pieces {
