@@ -207,7 +207,7 @@ func TestFlushCoversMessagesThatWereSentBeforeTheConnectionToALeavingNode(t *tes
 			go func() { _, _ = c.Node(2).Ask(t.Context(), collector.PID("query"), []byte{0}) }()
 			time.Sleep(200 * time.Millisecond)
 			go func() { _ = collector.Shutdown(t.Context()) }()
-			time.Sleep([]time.Duration{50, 50, 50, 780, 800, 810}[run%6] * time.Millisecond)
+			time.Sleep(time.Duration([]int{50, 50, 50, 780, 800, 810}[run%6]) * time.Millisecond)
 			require.NoError(t, job.Send(t.Context(), collector.PID("results"), []byte{1}))
 			e, err := job.Connect(within(t, 2*time.Second), collector.Address())
 			if err == nil && e.Flush(t.Context()) == nil {

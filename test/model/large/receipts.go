@@ -2,8 +2,8 @@ package main
 
 import "railyard/test/model/explore"
 
-// This file has the settings with receipts. They take ordered arrival for granted, which the first setting has shown, and follow the confirmation of
-// four messages to one actor. The first and the third ask for a receipt.
+// This file has the settings with receipts. They take ordered arrival for granted, which the first setting has shown, and follow the
+// confirmation of four messages to one actor. The first and the third ask for a receipt.
 
 const messages = 4
 
