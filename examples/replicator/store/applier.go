@@ -12,7 +12,6 @@ import (
 
 // applyLog is the applier. It ends when the syncer has ended and nothing is left.
 func (s *Store) applyLog() {
-	s.upkeep.postponed = !s.image.backlog.empty()
 	for {
 		s.mu.Lock()
 		batch, drained, failed := s.toImage, s.drained, s.failed

@@ -29,6 +29,7 @@ func Open(cfg Config) (*Store, error) {
 	log, ok := s.log.(Memory)
 	s.prompt = ok && log.IsMemory()
 	s.retries, s.allocated = cfg.Watch != nil && !s.prompt, s.Size()
+	s.upkeep.postponed = !s.image.backlog.empty()
 	s.work.Go(s.syncLog)
 	s.work.Go(s.applyLog)
 	s.work.Go(func() { s.image.checkRepairs(s.stop) })
