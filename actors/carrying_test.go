@@ -101,6 +101,7 @@ func TestMessagesAreCarriedOnlyToTheAddressThatTheyWereSentTo(t *testing.T) {
 					time.Sleep(450 * time.Millisecond)
 					require.NoError(t, primary.Shutdown(t.Context()))
 					s.start(countInto(&atStandby), fmt.Sprintf("host%d:1", i))
+					time.Sleep(time.Duration(i) * 3 * time.Second) // the second time, only the standby answers for a while
 					primary = s.start(countInto(&atPrimary), fmt.Sprintf("host%d:1", i+1), "service:1")
 				}
 				time.Sleep(time.Minute)
