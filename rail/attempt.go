@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"railyard/internal/cause"
+	"railyard/internal/runqueue"
 	"railyard/supervision"
 	"railyard/wire"
 )
@@ -88,7 +89,7 @@ func (a *attempt) dial() (link Link, err error) {
 		}
 		defer func() { finish(err) }()
 	}
-	ctx, done := context.WithTimeout(a.ctx, a.cfg.DialTimeout)
+	ctx, done := context.WithTimeout(a.ctx, runqueue.Extend(a.cfg.DialTimeout))
 	defer done()
 	conn, err := a.cfg.Kind.Dial(ctx, a.cfg.Local, a.cfg.Remote)
 	if err != nil {
@@ -101,7 +102,7 @@ func (a *attempt) dial() (link Link, err error) {
 }
 
 func (a *attempt) join(conn Conn) (Link, error) {
-	ctx, done := context.WithTimeout(a.ctx, a.cfg.HandshakeTimeout)
+	ctx, done := context.WithTimeout(a.ctx, runqueue.Extend(a.cfg.HandshakeTimeout))
 	defer done()
 	// Killing the connection unblocks a handshake that ignores its context.
 	stopKill := context.AfterFunc(ctx, conn.Kill)

@@ -3,6 +3,7 @@ package tcp
 import (
 	"context"
 	"net"
+	"runtime"
 	"time"
 )
 
@@ -48,8 +49,9 @@ func race(ctx context.Context, call func(context.Context) (net.Conn, error)) (ne
 				_ = a.conn.Close()
 			}
 			cancel()
-		case <-again.C:
-			if ctx.Err() == nil {
+		case due := <-again.C:
+			runtime.Gosched()
+			if ctx.Err() == nil && time.Since(due) < callAgain/2 { // a late process may not have seen the answer yet
 				begin()
 			}
 		}

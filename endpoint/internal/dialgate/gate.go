@@ -2,11 +2,11 @@ package dialgate
 
 import (
 	"context"
-	"runtime"
 	"sync"
 	"time"
 
 	"railyard/internal/cause"
+	"railyard/internal/runqueue"
 )
 
 // Class selects the pool of an attempt.
@@ -79,16 +79,9 @@ type Gate struct {
 
 // New returns a Gate. start runs a function in a new goroutine, which ends soon after no attempt waits any more.
 func New(start func(func())) *Gate {
-	g := &Gate{start: start, lag: schedulingLag}
+	g := &Gate{start: start, lag: runqueue.Lag}
 	g.queues[Urgent].byRecency = true
 	return g
-}
-
-// schedulingLag measures one trip through the Go scheduler's run queue. It is 0 on the fake clock of testing/synctest.
-func schedulingLag() time.Duration {
-	began := time.Now()
-	runtime.Gosched()
-	return time.Since(began)
 }
 
 // Enter waits until the attempt may start, or is moot. Unless ctx ends first, the caller must call leave when the attempt is over.
