@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"railyard/endpoint/internal/dialgate"
+	"railyard/endpoint/session"
+	"railyard/wire"
 )
 
 // This file ranks an endpoint's outgoing attempts for the node's dialgate.Gate. connect.go does so for addresses without an endpoint.
@@ -30,6 +32,33 @@ func (e *Endpoint) enterGate(ctx context.Context, class dialgate.Class) (leave f
 		r.Class = dialgate.Spare
 	}
 	return e.m.gate.Enter(ctx, r)
+}
+
+// excusePause is the longest time between two looks at the socket of an excused connection.
+const excusePause = 250 * time.Millisecond
+
+// awaitExcuse holds a candidate back while a late process explains the silence of its rail's connection (rule 6). It could not replace
+// that yet, and its handshake would make the process later still.
+func (e *Endpoint) awaitExcuse(ctx context.Context, id wire.RailID) error {
+	for pause := e.m.beat(); ; pause = min(2*pause, excusePause) {
+		var suspect *session.Generation
+		e.inspect(func() {
+			if g := e.s.Lane(id).Current(); g != nil && g.Suspect() {
+				linkOf(g).reportSocket()
+				if g.Excused(e.m.now(), 0) {
+					suspect = g
+				}
+			}
+		})
+		if suspect == nil {
+			return nil
+		}
+		until := e.m.now() + pause
+		err := e.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) { return now >= until || suspect.Fenced(), until })
+		if err != nil {
+			return err
+		}
+	}
 }
 
 // inTurn calls f, a probe or a search, when the gate admits it. It does nothing if the endpoint ends first.

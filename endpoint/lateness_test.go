@@ -131,7 +131,7 @@ func TestAnUnreadAnswerOutweighsAPromptWitness(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		k := lateReaderKind{local: true}
 		bd := k.bed(t, 2)
-		k.delay(time.Second, 0)
+		k.delay(1500*time.Millisecond, 0) // for the first second, the checks only wait for the reader
 		require.Equal(t, 3*time.Second, bd.untilRailDown(3*time.Second))
 		require.NotEmpty(t, bd.a.events.of(rail.RailSuspect))
 	})

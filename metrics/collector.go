@@ -33,6 +33,7 @@ var (
 		"Time until the peer acknowledged a message, in seconds. Samples one message at a time per rail.")
 	regions      = describe("railyard_regions", "Registered regions.")
 	regionsLimit = describe("railyard_regions_limit", "Maximum number of registered regions.")
+	overloaded   = describe("railyard_overloaded", "1 while the node's goroutines wait 10 ms or more for a CPU.")
 	endpoints    = describe("railyard_endpoints", "Peers.")
 	rails        = describe("railyard_rails", "Rails in each state.", "state")
 
@@ -57,7 +58,7 @@ var (
 )
 
 var described = []*prometheus.Desc{buildInfo, startTime, messages, copies, total, ended, putTime, getTime, sendTime, regions, regionsLimit,
-	memoryLimit, memoryUsed, memoryPromised, memoryWaiting, memoryPaused, memoryHolder,
+	overloaded, memoryLimit, memoryUsed, memoryPromised, memoryWaiting, memoryPaused, memoryHolder,
 	backlogged, backlogAge, backlogMessages, backlogRate, backlogSender, restarts, lost,
 	callTime, peerCalls, peerUnanswered, peerCallsOpen, peerCallTime, peerCallSlowest, peerInfo,
 	rdmaRegistrations, rdmaPinned, rdmaFailures, rdmaPayload, rdmaCopied, rdmaKeysRefused,
@@ -131,6 +132,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	s.times(sendTime, t.Messages)
 	s.gauge(regions, float64(n.Regions.Live))
 	s.gauge(regionsLimit, float64(n.Regions.Limit))
+	s.flag(overloaded, n.Overloaded)
 	s.memory(&n.Memory)
 	s.actors(&n.Actors)
 	s.times(callTime, n.Calls.Times)

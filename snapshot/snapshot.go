@@ -22,6 +22,8 @@ type Node struct {
 	NICs []NIC `json:"nics,omitempty"`
 	// LostPeers are the addresses of peers that vanished without a goodbye in the last hour, and have not come back.
 	LostPeers []string `json:"lost_peers,omitempty"`
+	// Overloaded is set while the node's goroutines have been waiting 10 ms or more for a CPU, for some seconds.
+	Overloaded bool `json:"overloaded,omitempty"`
 
 	Totals    Totals     `json:"totals"`
 	Regions   Regions    `json:"regions"`

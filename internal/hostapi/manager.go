@@ -21,6 +21,8 @@ type Manager interface {
 	// RefuseLatePuts applies the shutdown's phase to the puts of all peers. It reports whether the notification of a put that came in time
 	// has yet to reach the host.
 	RefuseLatePuts() (delivering bool)
+	// Overloaded reports whether the node's goroutines have lately had to wait for a CPU.
+	Overloaded() bool
 	// WaitsForPeer reports whether any sender of the node waits for credit or a slow link, or an actor for a connection or a next process.
 	// It takes the lock of every endpoint.
 	WaitsForPeer() bool

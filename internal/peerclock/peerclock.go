@@ -25,6 +25,8 @@ const (
 	// A delay above doubtFrom may instead be a clock that has stood still. It is checked at most once in checkEvery.
 	doubtFrom  = 20 * time.Millisecond
 	checkEvery = time.Second
+	// A check shows for trustFor that delays of up to twice its own are real. An overloaded node would otherwise check with every request.
+	trustFor = 30 * time.Second
 )
 
 // Offset estimates the difference between this node's clock and a peer's. The zero value knows nothing. It is safe for concurrent use.
@@ -34,6 +36,8 @@ type Offset struct {
 	bound   Time // local time minus the peer's was at most this at the local time at
 	at      Time // 0 before the first sample
 	checked Time
+	// doubted is the delay that caused the latest check. An answer that corrects nothing confirms it, until a message is prompt.
+	doubted, confirmed time.Duration
 }
 
 // Delay takes a message that the peer stamped at sent, and returns a lower bound of how long it has waited. If check is set, the caller
@@ -43,10 +47,16 @@ func (o *Offset) Delay(sent, now Time) (delay time.Duration, check bool) {
 	defer o.mu.Unlock()
 	if delay = time.Duration(now - sent - o.boundAt(now)); o.at == 0 || delay <= 0 {
 		o.bound, o.at = now-sent, now
-		return 0, false
+		delay = 0
 	}
-	if check = delay > doubtFrom && time.Duration(now-o.checked) >= checkEvery; check {
+	if delay <= doubtFrom {
+		o.confirmed = 0
+		return delay, false
+	}
+	age := time.Duration(now - o.checked)
+	if check = age >= checkEvery && (delay > 2*o.confirmed || age >= trustFor); check {
 		o.checked = now
+		o.doubted = delay
 	}
 	return delay, check
 }
@@ -60,5 +70,7 @@ func (o *Offset) Measured(asked, reading, now Time) {
 	defer o.mu.Unlock()
 	if bound := o.boundAt(now); o.at == 0 || asked-reading > bound || now-reading < bound {
 		o.bound, o.at = now-reading, now
+		o.doubted = 0
 	}
+	o.confirmed = o.doubted
 }

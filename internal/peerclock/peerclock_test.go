@@ -45,3 +45,24 @@ func TestMeasuredTellsAPausedClockFromASlowAnswer(t *testing.T) {
 	delay, _ = o.Delay(7000*ms, 10_001*ms)
 	require.Zero(t, delay)
 }
+
+func TestConfirmedDelaysAreNotCheckedAgain(t *testing.T) {
+	var o Offset
+	now := 1000 * ms
+	o.Delay(now, now)
+	checksOf := func(requests int, delay Time) (checks int) {
+		for range requests {
+			now += 1000 * ms
+			if _, check := o.Delay(now-delay, now); check {
+				checks++
+				o.Measured(now, now+ms, now+delay)
+			}
+		}
+		return checks
+	}
+	require.Equal(t, 1, checksOf(20, 300*ms))
+	require.Equal(t, 1, checksOf(1, 900*ms), "a longer delay may be a clock that has stood still")
+	require.Equal(t, 2, checksOf(60, 300*ms), "the trust expires")
+	require.Zero(t, checksOf(1, 0))
+	require.Equal(t, 1, checksOf(1, 300*ms), "a prompt message ends the trust")
+}

@@ -12,4 +12,6 @@ var latenessMutants = []mutant{
 		l.peak = now - last
 	}
 `}}},
+	{name: "recall-before-reading", rule: "32", profile: "computing", bug: "a node recalls frames whose Acks wait for its own reader",
+		edits: []edit{{"endpoint/session/socket.go", `return g.socket.unread &&`, `return !«on» && g.socket.unread &&`}}},
 }
