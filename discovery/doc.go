@@ -4,6 +4,6 @@
 //	keeper, err := discovery.Keep(discovery.Config{Node: node, Finder: discovery.Static("10.0.0.1:7400", "10.0.0.2:7400")})
 //	defer keeper.Close()
 //
-// A peer is forgotten when it is no longer listed and its session has ended. A failed lookup changes nothing. Close the [Keeper]
+// A peer is forgotten when it is no longer listed, or its session has ended. A failed lookup changes nothing. Close the [Keeper]
 // before the node.
 package discovery

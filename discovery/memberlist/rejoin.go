@@ -20,6 +20,8 @@ const (
 	// The last maxLost failed members are remembered, each for lostFor.
 	maxLost = 64
 	lostFor = 24 * time.Hour
+	// The last maxLeft members that have left are remembered.
+	maxLeft = 4096
 )
 
 type member struct {
@@ -34,6 +36,7 @@ type roster struct {
 	mu      sync.Mutex
 	present map[string]member // by name
 	lost    []member          // oldest first
+	left    []string          // node addresses, oldest first
 }
 
 func (r *roster) update(n *hashicorp.Node) {
@@ -41,6 +44,7 @@ func (r *roster) update(n *hashicorp.Node) {
 	defer r.mu.Unlock()
 	r.present[n.Name] = member{gossip: n.Address(), node: string(n.Meta)}
 	r.lost = slices.DeleteFunc(r.lost, func(m member) bool { return m.gossip == n.Address() })
+	r.left = slices.DeleteFunc(r.left, func(node string) bool { return node == string(n.Meta) })
 }
 
 // remove remembers the member, unless it left on purpose: another cluster may get its address.
@@ -60,8 +64,15 @@ func (r *roster) leaves(gossip string) {
 		if m.gossip == gossip {
 			m.leaving = true
 			r.present[name] = m
+			r.left = append(r.left[max(0, len(r.left)+1-maxLeft):], m.node)
 		}
 	}
+}
+
+func (r *roster) hasLeft(node string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Contains(r.left, node)
 }
 
 func (r *roster) members() []member {

@@ -54,15 +54,17 @@ func (p *partition) join(t *testing.T, n int, seeds ...string) *memberlist.Finde
 	transport, err := hashicorp.NewNetTransport(&hashicorp.NetTransportConfig{BindAddrs: []string{"127.0.0.1"}, Logger: log.New(io.Discard, "", 0)})
 	require.NoError(t, err)
 	f, err := memberlist.Join(memberlist.Config{Node: fmt.Sprint("node:", n), Bind: "127.0.0.1:0", Seeds: seeds, Secret: []byte(t.Name()),
-		Change: func(c *hashicorp.Config) {
-			c.Transport = partitioned{transport, p, n % 2}
-			c.ProbeInterval, c.ProbeTimeout, c.GossipInterval = 50*time.Millisecond, 25*time.Millisecond, 10*time.Millisecond
-			c.GossipToTheDeadTime, c.AwarenessMaxMultiplier, c.SuspicionMaxTimeoutMult = 0, 1, 2
-			c.PushPullInterval = 30 * c.ProbeInterval // as by default; it repairs gossip that has missed a member
-		}})
+		Change: func(c *hashicorp.Config) { p.configure(c, transport, n%2) }})
 	require.NoError(t, err)
 	p.sides.Store(f.Bound(), n%2)
 	return f
+}
+
+func (p *partition) configure(c *hashicorp.Config, transport hashicorp.Transport, side int) {
+	c.Transport = partitioned{transport, p, side}
+	c.ProbeInterval, c.ProbeTimeout, c.GossipInterval = 50*time.Millisecond, 25*time.Millisecond, 10*time.Millisecond
+	c.GossipToTheDeadTime, c.AwarenessMaxMultiplier, c.SuspicionMaxTimeoutMult = 0, 1, 2
+	c.PushPullInterval = 30 * c.ProbeInterval // as by default; it repairs gossip that has missed a member
 }
 
 func eachFinds(t *testing.T, n int, members ...*memberlist.Finder) {
