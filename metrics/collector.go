@@ -63,6 +63,7 @@ var described = []*prometheus.Desc{buildInfo, startTime, messages, copies, total
 	callTime, peerCalls, peerUnanswered, peerCallsOpen, peerCallTime, peerCallSlowest, peerInfo,
 	rdmaRegistrations, rdmaPinned, rdmaFailures, rdmaPayload, rdmaCopied, rdmaKeysRefused,
 	certificateExpiry, certificateStatus, certificateReload,
+	clusterMembers, clusterQuorum, clusterLosses, clusterRemoved,
 	endpoints, rails, window, windowUsed, windowFull, open, independent, peerUp, nicDrained,
 	railUp, railBytes, railInFlight, railTrip, railRate, railWeight, railLoss, railDegraded, railLost}
 
@@ -138,6 +139,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	s.times(callTime, n.Calls.Times)
 	s.rdma(n.RDMA)
 	s.tls(n.TLS)
+	s.cluster(&n.Cluster)
 	s.gauge(endpoints, float64(len(n.Endpoints)))
 	s.peers(&n)
 	s.nics(n.NICs)

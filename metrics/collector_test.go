@@ -35,6 +35,7 @@ func sample() snapshot.Node {
 	n.Endpoints[0].Calls.Times = times
 	n.TLS.Certificates = []snapshot.Certificate{{Use: "node", NotAfter: time.Unix(1e9, 0), Status: snapshot.CertificateValid}}
 	n.RDMA.Copied.NoWindow, n.RDMA.KeysRefused.Unsupported = 4096, 3
+	n.Cluster = snapshot.Cluster{Members: 4, Quorum: 3, HasQuorum: true, Failed: 5, Left: 6, QuorumLosses: 7}
 	n.NICs = []snapshot.NIC{{Name: "eth0", Address: "v4"}, {Name: "eth0", Address: "v6"}}
 	return n
 }
@@ -50,6 +51,11 @@ func TestANodeAsMetrics(t *testing.T) {
 		require.NotEmpty(t, list, name)
 		return list[0].GetGauge().GetValue() + list[0].GetCounter().GetValue()
 	}
+	assert.InDelta(t, 4, get("railyard_cluster_members", ""), 0)
+	assert.InDelta(t, 1, get("railyard_cluster_has_quorum", ""), 0)
+	assert.InDelta(t, 5, get("railyard_cluster_removals_total", "failed"), 0)
+	assert.InDelta(t, 6, get("railyard_cluster_removals_total", "left"), 0)
+	assert.InDelta(t, 7, get("railyard_cluster_quorum_losses_total", ""), 0)
 	assert.InDelta(t, 5, get("railyard_message_copy_bytes_total", ""), 0)
 	assert.InDelta(t, 7, get("railyard_messages_total", "out"), 0)
 	assert.InDelta(t, 9, get("railyard_bytes_total", "in"), 0)

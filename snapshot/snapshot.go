@@ -31,6 +31,7 @@ type Node struct {
 	Streams   Streams    `json:"streams,omitzero"`
 	RDMA      RDMA       `json:"rdma,omitzero"`
 	TLS       TLS        `json:"tls,omitzero"`
+	Cluster   Cluster    `json:"cluster,omitzero"`
 	Actors    Actors     `json:"actors,omitzero"`
 	Calls     Calls      `json:"calls,omitzero"`
 	Endpoints []Endpoint `json:"endpoints"`

@@ -33,6 +33,7 @@ type finder struct {
 // Of returns a node's problems, the critical ones first.
 func Of(n *snapshot.Node) []snapshot.Problem {
 	f := finder{Node: n, kinds: make(map[string]int)}
+	f.cluster()
 	f.overload()
 	f.backlogs()
 	f.losses()
@@ -48,6 +49,12 @@ func Of(n *snapshot.Node) []snapshot.Problem {
 func (f *finder) add(kind string, critical bool, format string, args ...any) {
 	if f.kinds[kind]++; f.kinds[kind] <= perKind {
 		f.found = append(f.found, snapshot.Problem{Kind: kind, Critical: critical, Text: fmt.Sprintf(format, args...)})
+	}
+}
+
+func (f *finder) cluster() {
+	if c := &f.Cluster; c.NoQuorum != "" {
+		f.add("cluster", true, "No quorum in cluster %s: %s.", c.Name, c.NoQuorum)
 	}
 }
 

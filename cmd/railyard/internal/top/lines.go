@@ -133,6 +133,7 @@ func (d *drawing) top(f *Frame) {
 	}
 	d.styled(plain, "latency p50 / p99: "+strings.Join(times, ", "))
 	d.memory(n.Memory)
+	d.cluster(&n.Cluster)
 	d.redundancy(n.Endpoints)
 	for _, line := range protocols(n.Endpoints) {
 		d.styled(plain, line)
