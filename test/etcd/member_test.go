@@ -1,8 +1,9 @@
 package etcd
 
 import (
+	"bufio"
+	"context"
 	"fmt"
-	"io"
 	"log"
 	"log/slog"
 	"os"
@@ -13,25 +14,34 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
 	"github.com/asynkron/protoactor-go/cluster/clusterproviders/etcd"
-	"github.com/asynkron/protoactor-go/cluster/identitylookup/disthash"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/types/known/emptypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors"
+	grains "railyard/actors/grain"
 	"railyard/rail"
 )
 
 const kind = "counter"
 
-// TestMain also serves as a member process, which lives until its input ends.
+// TestMain also serves as a member process, which calls the grain on each line of its input, and leaves at the end of that.
 func TestMain(m *testing.M) {
 	if len(os.Args) < 3 || os.Args[1] != "member" {
 		os.Exit(m.Run())
 	}
-	join(os.Args[2], os.Args[3:], cluster.NewKind(kind, actor.PropsFromProducer(func() actor.Actor { return new(counter) })))
+	c, node := join(os.Args[2], os.Args[3:], cluster.NewKind(kind, actor.PropsFromProducer(func() actor.Actor { return new(counter) })))
 	fmt.Println("joined")
-	_, _ = io.Copy(io.Discard, os.Stdin)
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+		reply, err := grains.Ask[*wrapperspb.StringValue](ctx, node, c, lines.Text(), kind, new(emptypb.Empty))
+		cancel()
+		fmt.Println(reply.GetValue(), err)
+	}
+	c.Shutdown(true)
+	if err := node.Shutdown(context.Background()); err != nil {
+		log.Panic(err)
+	}
 }
 
 // join starts a member. Each rail is ADDRESS=ADVERTISED.
@@ -50,7 +60,7 @@ func join(etcdAddress string, rails []string, kinds ...*cluster.Kind) (*cluster.
 	if err != nil {
 		log.Panic(err)
 	}
-	c := cluster.New(system, cluster.Configure("orchard", provider, disthash.New(), actors.ClusterRemote(node), cluster.WithKinds(kinds...)))
+	c := cluster.New(system, cluster.Configure("orchard", provider, newLookup(node), actors.ClusterRemote(node), cluster.WithKinds(kinds...)))
 	c.StartMember()
 	return c, node
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
 	"github.com/asynkron/protoactor-go/cluster/clusterproviders/k8s"
-	"github.com/asynkron/protoactor-go/cluster/identitylookup/disthash"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -26,6 +25,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"railyard/actors"
+	"railyard/actors/grain"
 	"railyard/rail"
 )
 
@@ -95,12 +95,12 @@ func join() *member {
 			ctx.Respond(wrapperspb.String(ctx.Self().Address))
 		}
 	}))
-	c := cluster.New(system, cluster.Configure(name, provider, disthash.New(), actors.ClusterRemote(node), cluster.WithKinds(locator)))
+	c := cluster.New(system, cluster.Configure(name, provider, grain.Lookup(node), actors.ClusterRemote(node), cluster.WithKinds(locator)))
 	c.StartMember()
 	return &member{Cluster: c, node: node}
 }
 
-func (m *member) do(command, grain string) string {
+func (m *member) do(command, identity string) string {
 	switch command {
 	case "members":
 		var addresses []string
@@ -110,7 +110,7 @@ func (m *member) do(command, grain string) string {
 		slices.Sort(addresses)
 		return strings.Join(addresses, " ")
 	case "locate":
-		reply, err := m.Request(grain, kind, wrapperspb.Bool(true))
+		reply, err := m.Request(identity, kind, wrapperspb.Bool(true))
 		if err != nil {
 			return err.Error()
 		}
@@ -119,7 +119,7 @@ func (m *member) do(command, grain string) string {
 		m.ActorSystem.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
 			switch ctx.Message().(type) {
 			case *actor.Started:
-				ctx.Watch(m.Get(grain, kind))
+				ctx.Watch(m.Get(identity, kind))
 			case *actor.Terminated:
 				m.terminated.Store(true)
 			}
