@@ -39,12 +39,7 @@ func runDemo(ctx context.Context) error {
 	if err := errors.Join(l.each(ctx, l.set), l.each(ctx, l.get)); err != nil { // without excuses: the lost keys work again
 		return err
 	}
-	for _, p := range d.others {
-		if err := p.stop(); err != nil {
-			return fmt.Errorf("member %s: %w", p.address, err)
-		}
-	}
-	if err := d.leave(); err != nil {
+	if err := d.stop(); err != nil {
 		return err
 	}
 	fmt.Printf("passed: %d sets and %d gets of %d MiB, no wrong value; %d misses or errors, all on the killed member's keys\n",
@@ -74,6 +69,22 @@ func (d *demo) start(ctx context.Context) error {
 	}
 	d.load = newLoad(d.cache)
 	return d.awaitMembers(ctx, memberCount)
+}
+
+// stop makes all members leave at once, so that none is left without a quorum.
+func (d *demo) stop() error {
+	errs := make([]error, len(d.others))
+	var stopping sync.WaitGroup
+	for i, p := range d.others {
+		stopping.Go(func() {
+			if err := p.stop(); err != nil {
+				errs[i] = fmt.Errorf("member %s: %w", p.address, err)
+			}
+		})
+	}
+	err := d.leave()
+	stopping.Wait()
+	return errors.Join(err, errors.Join(errs...))
 }
 
 // underLoad causes the faults in turn, with a phase of load before and after each.

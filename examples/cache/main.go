@@ -4,7 +4,7 @@
 //	go run ./examples/cache
 //
 // It starts four member processes with two rails each, and runs a load that checks every value. It cuts a rail, which must fail nothing,
-// and kills a member, which may lose only its own keys. It exits with 1 if a check fails.
+// and kills a member, which may lose only its own keys. It exits with 1 if a check fails. The members' warnings go to standard error.
 //
 // The application is cache.go, and member.go starts a node. The other files are the demo.
 package main
@@ -74,7 +74,7 @@ func serve(ctx context.Context, s settings) error {
 }
 
 func (m *member) awaitMembers(ctx context.Context, n int) error {
-	return await(ctx, fmt.Sprint(n, " members"), func() bool { return m.cluster.MemberList.Length() == n })
+	return await(ctx, fmt.Sprint(n, " members"), func() bool { return m.node.Snapshot().Cluster.Members == n })
 }
 
 func await(ctx context.Context, what string, condition func() bool) error {

@@ -6,14 +6,16 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
-	"github.com/asynkron/protoactor-go/cluster/clusterproviders/automanaged"
-	"github.com/asynkron/protoactor-go/cluster/identitylookup/disthash"
 
 	"railyard/actors"
+	"railyard/actors/grain"
+	"railyard/actors/membership"
+	"railyard/discovery"
 	"railyard/rail"
 	"railyard/rail/faultproxy"
 )
@@ -28,7 +30,7 @@ type member struct {
 	cable *faultproxy.Proxy
 }
 
-// join starts member number index. ports has the cluster provider's port of each member, all on this host.
+// join starts member number index. ports has the port of each member's first rail, all on this host.
 func join(index int, ports []int) (*member, error) {
 	second, err := freePorts(1)
 	if err != nil {
@@ -38,32 +40,39 @@ func join(index int, ports []int) (*member, error) {
 	if err != nil {
 		return nil, err
 	}
-	// protoactor logs ordinary membership changes as errors.
-	system := actors.NewSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
-	var pool *actors.Pool
-	node, err := actors.Start(system, actors.Config{
-		Rails:       []rail.Binding{rail.TCP("127.0.0.1:0"), rail.TCP(loopback(second[0]), rail.Advertised(cable.Addr()))},
-		Secret:      []byte("known to members only"),
-		JSONTypes:   messageTypes,
-		Errors:      replyErrors,
-		OutageLimit: 5 * time.Second,
-		Setup: func(node *actors.Node) (err error) {
-			pool, err = node.NewPool(actors.PoolConfig{Limit: poolSize})
+	var seeds []string
+	for _, port := range ports {
+		seeds = append(seeds, loopback(port))
+	}
+	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", index)
+	system := actors.NewSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return log }))
+	m := &member{cable: cable}
+	m.node, err = actors.Start(system, actors.Config{
+		Rails:     []rail.Binding{rail.TCP(seeds[index]), rail.TCP(loopback(second[0]), rail.Advertised(cable.Addr()))},
+		Secret:    []byte("known to members only"),
+		JSONTypes: messageTypes,
+		Errors:    replyErrors,
+		Setup: func(node *actors.Node) (err error) { // no call arrives before the cluster exists
+			m.cluster, err = startCluster(node, seeds)
 			return err
 		},
 	})
+	return m, err
+}
+
+func startCluster(node *actors.Node, seeds []string) (*cluster.Cluster, error) {
+	pool, err := node.NewPool(actors.PoolConfig{Limit: poolSize})
 	if err != nil {
 		return nil, err
 	}
-	var hosts []string
-	for _, port := range ports {
-		hosts = append(hosts, loopback(port))
+	provider, err := membership.New(node, membership.Config{Seeds: discovery.Static(seeds...), Quorum: memberCount/2 + 1})
+	if err != nil {
+		return nil, err
 	}
-	provider := automanaged.NewWithConfig(300*time.Millisecond, ports[index], hosts...)
-	c := cluster.New(system, cluster.Configure("cache", provider, disthash.New(), actors.ClusterRemote(node),
+	c := cluster.New(node.ActorSystem(), cluster.Configure("cache", provider, grain.Lookup(node), actors.ClusterRemote(node),
 		cluster.WithKinds(entries(pool))))
 	c.StartMember()
-	return &member{cache{node, c}, cable}, nil
+	return c, nil
 }
 
 // leave stops the cluster before the node.

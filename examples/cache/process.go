@@ -39,7 +39,7 @@ func startProcess(ctx context.Context, s settings) (*process, error) {
 	return p, p.command.Start()
 }
 
-// awaitReady reads the member's address. The cluster provider prints lines of its own.
+// awaitReady reads the member's address.
 func (p *process) awaitReady() error {
 	for lines := bufio.NewScanner(p.out); lines.Scan(); {
 		if address, ok := strings.CutPrefix(lines.Text(), readyPrefix); ok {

@@ -28,22 +28,12 @@ var told = []string{
 	`all is well: \d\d calls answered`,
 }
 
-// TestStory runs the program as a user would. A member that a busy machine keeps from answering protoactor's
-// provider within 2 s is never taken back by protoactor: then the story cannot go on, and is told again.
+// TestStory runs the program as a user would.
 func TestStory(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Release)
-	const tries = 3
-	program := testenv.Program(t)
-	var out []byte
-	var err error
-	for i := range tries {
-		out, err = exec.CommandContext(t.Context(), program).CombinedOutput()
-		if err == nil {
-			break
-		}
-		t.Logf("try %d: %v\n%s", i+1, err, out)
-	}
-	require.NoError(t, err)
+	out, err := exec.CommandContext(t.Context(), testenv.Program(t)).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.Contains(t, string(out), "cluster member removed", "the log is shown")
 	rest := string(out)
 	for _, p := range told {
 		at := regexp.MustCompile(p).FindStringIndex(rest)

@@ -2,8 +2,8 @@
 //
 //	go run ./examples/cluster
 //
-// It starts three member processes with two rails each, calls grains, kills one member, and replaces it. The only Railyard calls
-// are actors.Start and actors.ClusterRemote, in member.go.
+// It starts three member processes with two rails each, calls grains, kills one member, and replaces it. The members' warnings go to
+// standard error. The application is member.go.
 package main
 
 import (
@@ -41,14 +41,14 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	flags.SetOutput(io.Discard)
 	var s settings
 	flags.StringVar(&s.name, "member", "", "run as the member with this name")
-	flags.IntVar(&s.port, "port", 0, "port of this member's cluster provider")
-	hosts := flags.String("hosts", "", "provider addresses of all members")
+	flags.StringVar(&s.address, "address", "", "address of this member's first rail")
+	seeds := flags.String("seeds", "", "addresses of the members, separated by spaces")
 	if err := flags.Parse(args); err != nil || flags.NArg() > 0 {
 		return fmt.Errorf("%q: %w", args, errUsage)
 	}
 	if s.name == "" {
 		return tell(ctx, out)
 	}
-	s.hosts = strings.Split(*hosts, ",")
+	s.seeds = strings.Fields(*seeds)
 	return serve(ctx, s, os.Stdin, out)
 }

@@ -13,30 +13,31 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
-	"github.com/asynkron/protoactor-go/cluster/clusterproviders/automanaged"
-	"github.com/asynkron/protoactor-go/cluster/identitylookup/disthash"
 	"google.golang.org/protobuf/types/known/emptypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors"
+	"railyard/actors/grain"
+	"railyard/actors/membership"
+	"railyard/discovery"
 	"railyard/rail"
 )
 
 const (
 	kind  = "counter" // of our grains
 	topic = "news"
-	// lookEvery is how often the provider looks for members.
-	lookEvery = 300 * time.Millisecond
-	// callTime bounds one try of a call; whoever calls tries again.
-	callTime = 2 * time.Second
+	// quorum is more than half of the three members.
+	quorum = 2
+	// callTime is long enough for a dead member's grains to move.
+	callTime = 15 * time.Second
 	endTime  = 5 * time.Second
 )
 
 // settings are a member's.
 type settings struct {
-	name  string
-	port  int
-	hosts []string
+	name    string
+	address string // of its first rail
+	seeds   []string
 }
 
 // member is one process of the cluster.
@@ -46,26 +47,26 @@ type member struct {
 	cluster *cluster.Cluster
 }
 
-// join starts a member. The rails come first: they answer for every address from then on, so that all that the cluster sends
-// goes over them.
+// join starts a member. The cluster starts in Setup, so that no call arrives before it exists.
 func join(s settings) (*member, error) {
-	system := actors.NewSystem(actor.WithLoggerFactory(quiet))
-	node, err := actors.Start(system, actors.Config{
+	m := &member{system: actors.NewSystem(actor.WithLoggerFactory(s.logger))}
+	var err error
+	m.node, err = actors.Start(m.system, actors.Config{
 		Name:   s.name,
-		Rails:  []rail.Binding{rail.TCP("127.0.0.1:0"), rail.TCP("127.0.0.1:0")},
+		Rails:  []rail.Binding{rail.TCP(s.address), rail.TCP("127.0.0.1:0")},
 		Secret: []byte("known to members only"),
-		// A member that is gone is to be given up soon, so that calls that wait for it fail and are tried elsewhere.
-		OutageLimit: 2 * time.Second,
+		Setup: func(node *actors.Node) error {
+			provider, err := membership.New(node, membership.Config{Seeds: discovery.Static(s.seeds...), Quorum: quorum})
+			if err != nil {
+				return err
+			}
+			m.cluster = cluster.New(m.system, cluster.Configure("orchard", provider, grain.Lookup(node), actors.ClusterRemote(node),
+				cluster.WithKinds(cluster.NewKind(kind, counters()))))
+			m.cluster.StartMember()
+			return nil
+		},
 	})
-	if err != nil {
-		return nil, err
-	}
-	provider := automanaged.NewWithConfig(lookEvery, s.port, s.hosts...)
-	c := cluster.New(system, cluster.Configure("orchard", provider, disthash.New(), actors.ClusterRemote(node),
-		cluster.WithKinds(cluster.NewKind(kind, counters())),
-		cluster.WithRequestTimeout(callTime)))
-	c.StartMember()
-	return &member{system, node, c}, nil
+	return m, err
 }
 
 // leave says goodbye: to the cluster first, then to the peers' nodes.
@@ -123,25 +124,12 @@ func (m *member) obey(ctx context.Context, line string, tell func(string, ...any
 	command, rest, _ := strings.Cut(line, " ")
 	switch command {
 	case "members":
-		gossip, err := m.cluster.Gossip.GetState(cluster.HeartbeatKey)
-		if err != nil {
-			tell("failed %v", err)
-			return
-		}
-		heard := 0 // of those that are there; gossip remembers others as well
-		for id := range gossip {
-			if m.cluster.MemberList.ContainsMemberID(id) {
-				heard++
-			}
-		}
-		tell("members %d gossip %d", m.cluster.MemberList.Length(), heard)
+		tell("members %d", m.node.Snapshot().Cluster.Members)
 	case "call":
-		answer, err := m.cluster.Request(rest, kind, &emptypb.Empty{})
-		if text, ok := answer.(*wrapperspb.StringValue); ok {
-			tell("answer %s", text.GetValue())
-			return
-		}
-		tell("failed %T %v", answer, err)
+		ctx, done := context.WithTimeout(ctx, callTime)
+		defer done()
+		answer, err := grain.Ask[*wrapperspb.StringValue](ctx, m.node, m.cluster, rest, kind, &emptypb.Empty{})
+		report(tell, "answer "+answer.GetValue(), err)
 	case "subscribe":
 		_, err := m.cluster.SubscribeWithReceive(topic, func(ctx actor.Context) {
 			if text, ok := ctx.Message().(*wrapperspb.StringValue); ok {
@@ -165,23 +153,17 @@ func report(tell func(string, ...any), done string, err error) {
 	tell("%s", done)
 }
 
-// said begins each line that is for the story: protoactor's provider prints lines of its own.
-const said = "> "
-
 // printer prints whole lines, from any goroutine.
 func printer(out io.Writer) func(format string, args ...any) {
 	var mu sync.Mutex
 	return func(format string, args ...any) {
 		mu.Lock()
 		defer mu.Unlock()
-		fmt.Fprintf(out, said+format+"\n", args...)
+		fmt.Fprintf(out, format+"\n", args...)
 	}
 }
 
-// quiet is a logger for protoactor, which calls many ordinary things errors.
-func quiet(*actor.ActorSystem) *slog.Logger {
-	if os.Getenv("CLUSTER_LOG") != "" {
-		return slog.New(slog.NewTextHandler(os.Stderr, nil))
-	}
-	return slog.New(slog.DiscardHandler)
+// logger writes the warnings and errors of protoactor and of the node.
+func (s settings) logger(*actor.ActorSystem) *slog.Logger {
+	return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", s.name)
 }

@@ -15,7 +15,7 @@ import (
 // process is a member, seen from the story that started it.
 type process struct {
 	settings
-	address string
+	ready   bool
 	cmd     *exec.Cmd
 	in      io.WriteCloser
 	answers chan string // closed when it prints no more
@@ -29,7 +29,7 @@ func spawn(ctx context.Context, s settings) (*process, error) {
 		return nil, err
 	}
 	p := &process{settings: s, answers: make(chan string, 16), heard: make(chan string, 16)}
-	p.cmd = exec.CommandContext(ctx, own, "-member", s.name, "-port", fmt.Sprint(s.port), "-hosts", strings.Join(s.hosts, ","))
+	p.cmd = exec.CommandContext(ctx, own, "-member", s.name, "-address", s.address, "-seeds", strings.Join(s.seeds, " "))
 	p.cmd.Stderr = os.Stderr
 	if p.in, err = p.cmd.StdinPipe(); err != nil {
 		return nil, err
@@ -44,10 +44,7 @@ func spawn(ctx context.Context, s settings) (*process, error) {
 	go func() {
 		defer close(p.answers)
 		for scan := bufio.NewScanner(out); scan.Scan(); {
-			text, ours := strings.CutPrefix(scan.Text(), said)
-			if !ours {
-				continue
-			}
+			text := scan.Text()
 			to := p.answers
 			if strings.HasPrefix(text, "heard ") {
 				to = p.heard
@@ -67,7 +64,7 @@ func (p *process) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if _, err := fmt.Sscanf(line, "ready %s", &p.address); err != nil {
+	if p.ready = line == "ready "+p.address; !p.ready {
 		return fmt.Errorf("member %s printed %q instead of ready", p.name, line)
 	}
 	return nil

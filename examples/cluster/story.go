@@ -22,10 +22,10 @@ var grains = []string{"apple", "pear", "plum", "cherry", "quince", "medlar"}
 // story is what has happened so far.
 type story struct {
 	out     io.Writer
-	hosts   []string
+	seeds   []string
 	members []*process
 	lives   map[string]string // which member each grain lives on
-	free    int               // the port of the lost member
+	free    string            // the address of the lost member
 	calls   int
 }
 
@@ -34,16 +34,16 @@ func tell(ctx context.Context, out io.Writer) (err error) {
 	ctx, done := context.WithTimeout(ctx, storyTime)
 	defer done()
 	s := &story{out: out, lives: make(map[string]string)}
-	providers, err := ports.Free(3)
+	addresses, err := ports.Free(3)
 	if err != nil {
 		return err
 	}
-	for _, at := range providers {
-		s.hosts = append(s.hosts, at.String())
+	for _, at := range addresses {
+		s.seeds = append(s.seeds, at.String())
 	}
 	defer func() { err = errors.Join(err, s.end()) }()
 	for i, name := range []string{"anna", "bert", "cleo"} {
-		if err := s.spawn(ctx, name, int(providers[i].Port())); err != nil {
+		if err := s.spawn(ctx, name, s.seeds[i]); err != nil {
 			return err
 		}
 	}
@@ -58,19 +58,19 @@ func tell(ctx context.Context, out io.Writer) (err error) {
 
 func (s *story) say(format string, args ...any) { fmt.Fprintf(s.out, format+"\n", args...) }
 
-// spawn starts a member whose provider listens at that port.
-func (s *story) spawn(ctx context.Context, name string, port int) error {
-	p, err := spawn(ctx, settings{name: name, port: port, hosts: s.hosts})
+// spawn starts a member at that address.
+func (s *story) spawn(ctx context.Context, name, address string) error {
+	p, err := spawn(ctx, settings{name: name, address: address, seeds: s.seeds})
 	if err == nil {
 		s.members = append(s.members, p)
 	}
 	return err
 }
 
-// meet waits until every member knows all three, and has heard from each by gossip.
+// meet waits until every member knows all three.
 func (s *story) meet(ctx context.Context) error {
 	for _, p := range s.members {
-		if p.address != "" {
+		if p.ready {
 			continue
 		}
 		if err := p.start(ctx); err != nil {
@@ -79,7 +79,7 @@ func (s *story) meet(ctx context.Context) error {
 		s.say("%s is up at %s", p.name, p.address)
 	}
 	for _, p := range s.members {
-		if _, err := p.until(ctx, "members", "members 3 gossip 3"); err != nil {
+		if _, err := p.until(ctx, "members", "members 3"); err != nil {
 			return err
 		}
 	}
@@ -160,7 +160,7 @@ func (s *story) lose(ctx context.Context) error {
 		return err
 	}
 	s.members = slices.Delete(s.members, lost, lost+1)
-	s.free = p.port
+	s.free = p.address
 	s.say("=== %s is killed", p.name)
 	killed := time.Now()
 	for _, g := range orphans {
