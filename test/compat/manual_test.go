@@ -148,6 +148,13 @@ func TestInstallAndRunTheOtherPrograms(t *testing.T) {
 	server.interrupt()
 }
 
+func TestInstallAndTestTheGrain(t *testing.T) {
+	install := "go mod init app\n" + newReader(t, "README.md").blocks("sh")[0]
+	r := &reader{&user{t: t, dir: t.TempDir()}, readFile(t, current.dir, "docs/guides/clusters.md")} // its ports are those of actorstest
+	r.save(r.blocks("go")[:2]...)
+	require.Contains(t, r.sh(install+"go test -vet=off -v"), "--- PASS: TestCartSurvives ")
+}
+
 func TestInstallAndMoveAFile(t *testing.T) {
 	r := newReader(t, "docs/guides/files.md")
 	r.sh(newReader(t, "docs/operations/security.md").blocks("sh")[0])
@@ -165,6 +172,7 @@ var testedElsewhere = map[string]int{
 	"docs/guides/server.md":     1,
 	"docs/guides/publishing.md": 1, // examples/feed
 	"docs/guides/testing.md":    2,
+	"docs/guides/clusters.md":   2,
 }
 
 // Every other Go file in the manual is run together with setup.go, and must print what its page shows.
