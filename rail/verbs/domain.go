@@ -28,9 +28,9 @@ const (
 
 // domain is a device context and protection domain, with the connections that use it.
 //
-// A shared domain serves all connections of a port. Its registrations grant no remote access: a peer reaches a region through a type 2
-// memory window, which is valid on one queue pair only. A device without such windows gets a private domain for each session, and so
-// does a session that cannot use them for its regions (isolation.go).
+// A shared domain serves all connections of a port. Its registrations of regions grant no remote access: a peer reaches a region through
+// a type 2 memory window, which is valid on one queue pair only. A device without such windows gets a private domain for each session,
+// and so does a session that cannot use them for its regions (isolation.go).
 // Either way a peer cannot reach a region whose key it has not presented.
 type domain struct {
 	kind     *Kind

@@ -259,9 +259,11 @@ func (o *outbound) destroy() error {
 	return err
 }
 
-// release deregisters the slots.
+// release deregisters the slots and the scratch buffer.
 func (o *outbound) release() {
-	if o.memory != nil {
-		_ = o.memory.Release() // on failure it stays pinned
+	for _, m := range []*Memory{o.memory, o.test.scratch} {
+		if m != nil {
+			_ = m.Release() // on failure it stays pinned
+		}
 	}
 }

@@ -21,6 +21,9 @@ const recordSize = 64
 // isReady is the last byte of connection setup. It means that the sender's queue pair is ready to receive.
 const isReady = 'R'
 
+// isReadyForTests takes its place with the feature "early-fences". The address and key of the sender's scratch buffer follow it.
+const isReadyForTests = 'T'
+
 // needsGRH is a flag in the record's byte for Remote.Initiates. A peer that does not know it merely allows more reads than we issue.
 const needsGRH = 0x80
 
@@ -85,17 +88,33 @@ func (c *Conn) wireUp() (peerReads bool, err error) {
 	}
 	ours, theirs := queue.Local().Reads(peer)
 	c.in.most = int(ours)
-	if _, err := c.ctl.Write([]byte{isReady}); err != nil {
-		return false, c.unwired(err)
-	}
-	var last [1]byte
-	if _, err := io.ReadFull(c.ctl, last[:]); err != nil {
-		return false, c.unwired(err)
-	}
-	if last[0] != isReady {
-		return false, fmt.Errorf("received %q instead of the ready signal: %w", last, ErrWireUp)
+	if err := c.exchangeReady(); err != nil {
+		return false, err
 	}
 	return theirs > 0, c.ctl.SetDeadline(time.Time{})
+}
+
+// exchangeReady tells the peer that our queue pair is ready to receive, and waits until the peer's is.
+func (c *Conn) exchangeReady() error {
+	if _, err := c.ctl.Write(c.out.test.readySignal()); err != nil {
+		return c.unwired(err)
+	}
+	var signal [1]byte
+	if _, err := io.ReadFull(c.ctl, signal[:]); err != nil {
+		return c.unwired(err)
+	}
+	switch signal[0] {
+	case isReady:
+		return nil
+	case isReadyForTests:
+		var scratch [scratchRecordSize]byte
+		if _, err := io.ReadFull(c.ctl, scratch[:]); err != nil {
+			return c.unwired(err)
+		}
+		c.out.test.setTarget(scratch)
+		return nil
+	}
+	return fmt.Errorf("received %q instead of the ready signal: %w", signal, ErrWireUp)
 }
 
 // exchangeRecords sends a queue pair's parameters, and returns the peer's.
@@ -156,6 +175,11 @@ func (c *Conn) openCard() error {
 	c.in.buf = make([]byte, receiveBufferSize)
 	if c.in.memory, err = card.registerBuffer(c.in.buf); err != nil {
 		return err
+	}
+	if l, ok := c.link.(testingLink); ok && l.TestsHCAs() {
+		if err := c.out.test.registerScratch(card); err != nil {
+			return err
+		}
 	}
 	for i := range receives {
 		if err := queue.PostReceive(uint64(i), c.in.memory, i*slotSize, slotSize); err != nil {

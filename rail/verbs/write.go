@@ -25,6 +25,8 @@ func (c *Conn) writeLoop() {
 			return
 		case <-c.kick:
 			c.write()
+		case <-c.out.test.wanted:
+			c.beginTest()
 		}
 	}
 }
