@@ -1,5 +1,7 @@
 package main
 
+import "railyard/internal/mem"
+
 // faultRead reports whether the open read meets a destination that cannot be written.
 func (c *carrier) faultRead() bool {
 	w := c.e.w
@@ -22,6 +24,10 @@ func (c *carrier) faultWrite() {
 	if i := w.number(0, n-1); i < len(out.Pins) {
 		out.Unreadable = append(out.Unreadable, out.Pins[i].Index)
 	} else {
-		out.Places[i-len(out.Pins)].Unreadable = true
+		place := &out.Places[i-len(out.Pins)]
+		place.Unreadable = true
+		for _, k := range c.e.app.works {
+			k.faulted = k.faulted || mem.Of(k.data).Overlaps(mem.Of(place.Source))
+		}
 	}
 }

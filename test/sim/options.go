@@ -34,6 +34,8 @@ type Options struct {
 	MinBuffer, MaxBuffer       int
 	ShortWrites                float64 // chance that a write takes less than there is room for
 	Verbs                      float64 // chance, for each path, that its cards write into memory
+	FalseSilence               float64 // chance that an HCA's test fails on a healthy path
+	NoHangs                    bool    // HCAs stop as soon as they are told to
 
 	// The nodes' own time: how long a goroutine waits for its turn.
 	Turn     time.Duration
@@ -216,6 +218,7 @@ func OptionsOf(seed uint64) Options {
 	o.Load = loadOf(d, &o)
 	o.Faults = faultsOf(d)
 	o.Verbs = pick(draw{rand.New(rand.NewPCG(seed, 23))}, 0, 0, 0, 0, 0.5, 1)
+	o.FalseSilence = pick(draw{rand.New(rand.NewPCG(seed, 71))}, 0, 0, 0.7)
 	if sums := (draw{rand.New(rand.NewPCG(seed, 37))}); sums.chance(0.3) {
 		o.Checksums = true
 		o.Faults.Flip = maybe(sums, 0.7, sums.between(20*time.Millisecond, 300*time.Millisecond))

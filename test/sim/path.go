@@ -19,7 +19,8 @@ type Path struct {
 	asleep bool
 	wakes  time.Duration
 	// verbs: its cards write into registered memory by themselves.
-	verbs bool
+	verbs      bool
+	earlyFence earlyFence
 }
 
 // direction is one way of a path.

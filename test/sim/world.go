@@ -59,6 +59,8 @@ type Counts struct {
 	// Of paths whose cards write: places posted, regions registered, writes refused by the peer's card for want of a registration,
 	// those that nobody acknowledged, and packets that came to a queue pair that was no more.
 	Places, Maps, AccessErrors, Retries, CardRefusals uint64
+	// HCATests counts the tests of silence that were begun, and EarlyFences the connections that they have ended.
+	HCATests, EarlyFences uint64
 }
 
 // violation is how a checker or a broken promise ends a run.
