@@ -132,11 +132,22 @@ func (q *bareQueue) writeDuring(stop func() error) error {
 	return err
 }
 
-// stopWhileReading posts reads, fences the queue pair as a rail does, and overwrites its memory.
-func (q *bareQueue) stopWhileReading() error {
+// stopWhileReading posts reads, fences the queue pair, and overwrites its memory. It returns how long the fence took.
+func (q *bareQueue) stopWhileReading() (time.Duration, error) {
 	if err := q.fillQueue(q.queue.Read, span); err != nil {
-		return err
+		return 0, err
 	}
+	begin := time.Now()
+	if err := q.fence(); err != nil {
+		return 0, err
+	}
+	took := time.Since(begin)
+	fill(q.buf, reused)
+	return took, nil
+}
+
+// fence stops the queue pair as a rail does.
+func (q *bareQueue) fence() error {
 	if err := q.queue.Fail(); err != nil {
 		return err
 	}
@@ -146,8 +157,23 @@ func (q *bareQueue) stopWhileReading() error {
 			return fmt.Errorf("the stopped queue pair has not flushed %d requests: %w", sends+receives, err)
 		}
 	}
-	fill(q.buf, reused)
 	return nil
+}
+
+// sendAndWrite returns how long one request of each kind takes, whichever is slower. The peer has one receive, of one byte.
+func (q *bareQueue) sendAndWrite() (longest time.Duration, err error) {
+	for _, post := range []func(verbs.Request) error{q.queue.Send, q.queue.Write} {
+		var done [1]verbs.Completion
+		begin := time.Now()
+		if err = post(verbs.Request{Memory: q.memory, Length: 1, Address: q.peer.Address, Key: q.peer.Key}); err == nil {
+			_, err = q.queue.Wait(done[:], connectWait)
+		}
+		if err = errors.Join(err, done[0].Err); err != nil {
+			return 0, err
+		}
+		longest = max(longest, time.Since(begin))
+	}
+	return longest, nil
 }
 
 // changed returns how many bytes differ from what stopWhileReading has written.

@@ -4,6 +4,7 @@ package rdmacheck
 
 import (
 	"net/netip"
+	"time"
 
 	"railyard/rail"
 	"railyard/rail/verbs"
@@ -14,9 +15,14 @@ type bareQueue struct{}
 
 func openQueue([]rail.Binding, netip.Addr) (*bareQueue, error) { return nil, verbs.ErrNotBuilt }
 
-func (*bareQueue) info() queueInfo                { return queueInfo{} }
-func (*bareQueue) connect(queueInfo) error        { return verbs.ErrNotBuilt }
-func (*bareQueue) writeDuring(func() error) error { return verbs.ErrNotBuilt }
-func (*bareQueue) stopWhileReading() error        { return verbs.ErrNotBuilt }
-func (*bareQueue) changed() int                   { return 0 }
-func (*bareQueue) close() error                   { return nil }
+func startOwner([]rail.Binding) (queueOwner, error) { return nil, verbs.ErrNotBuilt }
+
+func (*bareQueue) info() queueInfo                          { return queueInfo{} }
+func (*bareQueue) connect(queueInfo) error                  { return verbs.ErrNotBuilt }
+func (*bareQueue) writeDuring(func() error) error           { return verbs.ErrNotBuilt }
+func (*bareQueue) writeMore(time.Duration) error            { return verbs.ErrNotBuilt }
+func (*bareQueue) stopWhileReading() (time.Duration, error) { return 0, verbs.ErrNotBuilt }
+func (*bareQueue) sendAndWrite() (time.Duration, error)     { return 0, verbs.ErrNotBuilt }
+func (*bareQueue) fence() error                             { return verbs.ErrNotBuilt }
+func (*bareQueue) changed() int                             { return 0 }
+func (*bareQueue) close() error                             { return nil }

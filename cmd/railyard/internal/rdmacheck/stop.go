@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"time"
 
 	"railyard/rail"
 	"railyard/rail/verbs"
@@ -38,21 +39,29 @@ type openRequest struct {
 type queueReply struct {
 	Error [256]byte // text, padded with zeros
 	Queue queueInfo // for requestOpenQueue
-	Late  uint32    // for requestCloseQueue: the bytes that have changed since the queue pair stopped
+	// Count is how many microseconds requestStopQueue took. For requestCloseQueue it is the bytes that have changed since then.
+	Count uint32
 }
+
+func (r *queueReply) failure() string { return string(bytes.TrimRight(r.Error[:], "\x00")) }
 
 func (c *checker) askQueue(request byte, argument any) (reply queueReply, err error) {
 	if err := c.exchange(request, argument, &reply); err != nil {
 		return reply, err
 	}
-	if text := bytes.TrimRight(reply.Error[:], "\x00"); len(text) > 0 {
+	if text := reply.failure(); text != "" {
 		return reply, fmt.Errorf("at the target: %q", text)
 	}
 	return reply, nil
 }
 
-// stop checks each pair of ports that has a rail.
 func (c *checker) stop(ctx context.Context) (string, error) {
+	n, err := c.onEachPath(ctx, func(local, remote netip.Addr) error { return c.withQueues(requestOpenQueue, local, remote, c.stopOnce) })
+	return fmt.Sprintf("0 late bytes from %d queue pairs that were stopped under writes and reads", n), err
+}
+
+// onEachPath runs some rounds for each pair of ports that has a rail, and returns their number.
+func (c *checker) onEachPath(ctx context.Context, round func(local, remote netip.Addr) error) (int, error) {
 	checked, rounds := make(map[[2]netip.Addr]bool), min(c.Rounds, maxStopRounds)
 	for _, r := range c.peer.Rails() {
 		local, errLocal := netip.ParseAddrPort(r.Local)
@@ -62,43 +71,49 @@ func (c *checker) stop(ctx context.Context) (string, error) {
 			continue
 		}
 		if err := errors.Join(errLocal, errRemote); err != nil {
-			return "", err
+			return 0, err
 		}
 		checked[ports] = true
 		for i := 0; i < rounds && ctx.Err() == nil; i++ {
-			if err := c.stopOnce(ports[0], ports[1]); err != nil {
-				return "", fmt.Errorf("round %d to %s failed: %w", i+1, ports[1], err)
+			if err := round(ports[0], ports[1]); err != nil {
+				return 0, fmt.Errorf("round %d to %s failed: %w", i+1, ports[1], err)
 			}
 		}
 	}
 	if len(checked) == 0 {
-		return "", errors.New("there is no RDMA rail")
+		return 0, errors.New("there is no RDMA rail")
 	}
-	return fmt.Sprintf("0 late bytes from %d queue pairs that were stopped under writes and reads", len(checked)*rounds), nil
+	return len(checked) * rounds, nil
 }
 
-func (c *checker) stopOnce(local, remote netip.Addr) (err error) {
+// withQueues connects a queue pair to one that the target opens for the request.
+func (c *checker) withQueues(request byte, local, remote netip.Addr, use func(*bareQueue) error) (err error) {
 	q, err := openQueue(c.Rails, local)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, q.close()) }()
-	reply, err := c.askQueue(requestOpenQueue, openRequest{At: remote.As16(), Peer: q.info()})
+	reply, err := c.askQueue(request, openRequest{At: remote.As16(), Peer: q.info()})
 	if err != nil {
 		return err
 	}
 	if err := q.connect(reply.Queue); err != nil {
 		return err
 	}
-	err = q.writeDuring(func() error {
+	return use(q)
+}
+
+func (c *checker) stopOnce(q *bareQueue) error {
+	err := q.writeDuring(func() error {
 		_, err := c.askQueue(requestStopQueue, nil)
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	if reply, err = c.askQueue(requestCloseQueue, nil); err == nil && reply.Late > 0 {
-		err = fmt.Errorf("%d late bytes landed after the queue pair had stopped and flushed, so failovers are unsafe", reply.Late)
+	reply, err := c.askQueue(requestCloseQueue, nil)
+	if err == nil && reply.Count > 0 {
+		err = fmt.Errorf("%d late bytes landed after the queue pair had stopped and flushed, so failovers are unsafe", reply.Count)
 	}
 	return err
 }
@@ -114,12 +129,18 @@ func (t *target) handleQueue(request byte, open openRequest) (reply queueReply) 
 		if err == nil {
 			reply.Queue, err = t.queue.info(), t.queue.connect(open.Peer)
 		}
+	case request == requestOpenElsewhere:
+		if err = t.closeQueue(); err == nil {
+			reply.Queue, err = t.openElsewhere(open)
+		}
 	case t.queue == nil:
 		err = errors.New("no queue pair is open")
 	case request == requestStopQueue:
-		err = t.queue.stopWhileReading()
+		var took time.Duration
+		took, err = t.queue.stopWhileReading()
+		reply.Count = uint32(took.Microseconds())
 	default:
-		reply.Late = uint32(t.queue.changed())
+		reply.Count = uint32(t.queue.changed())
 		err = t.closeQueue()
 	}
 	if err != nil {
@@ -128,10 +149,13 @@ func (t *target) handleQueue(request byte, open openRequest) (reply queueReply) 
 	return reply
 }
 
-func (t *target) closeQueue() error {
-	q := t.queue
-	if t.queue = nil; q == nil {
-		return nil
+func (t *target) closeQueue() (err error) {
+	if t.queue != nil {
+		err = t.queue.close()
 	}
-	return q.close()
+	if t.owner != nil {
+		err = errors.Join(err, t.owner.close())
+	}
+	t.queue, t.owner = nil, nil
+	return err
 }

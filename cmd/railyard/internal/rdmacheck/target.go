@@ -16,10 +16,12 @@ import (
 	"railyard/rma"
 )
 
-// The target's memory is a region on the first service, and a buffer from a pool on the second, which older releases lack.
+// The target's memory is a region on the first service, and a buffer from a pool on the second. The third adds the timing of
+// requestStopQueue, and requestOpenElsewhere. Older releases lack the later ones.
 const (
-	service       = "rdma-check"
-	pooledService = "rdma-check-pool"
+	service        = "rdma-check"
+	pooledService  = "rdma-check-pool"
+	silenceService = "rdma-check-silence"
 )
 
 // The target's region has two halves. Operations that must not land aim at the upper one.
@@ -38,10 +40,11 @@ const (
 	requestReuse         // count the argument in the upper half, and overwrite that
 	requestCopies        // return why the target has copied payload
 
-	// These concern a bare queue pair, and return a queueReply. An openRequest follows the first.
+	// These concern a bare queue pair, and return a queueReply. An openRequest follows the first and the last.
 	requestOpenQueue
 	requestStopQueue
 	requestCloseQueue
+	requestOpenElsewhere // in a process that is then stopped
 )
 
 // idleLimit is how long the target waits for a request. It exceeds the two bandwidth measurements.
@@ -55,7 +58,7 @@ func Serve(node *actors.Node, rails []rail.Binding) (stop func(), err error) {
 		cancel()
 		serving.Wait()
 	}
-	for _, name := range []string{service, pooledService} {
+	for _, name := range []string{service, pooledService, silenceService} {
 		l, err := node.Listen(name)
 		if err != nil {
 			stop()
@@ -82,6 +85,7 @@ type target struct {
 	memory []byte
 	revoke func() error // ends the current key
 	queue  *bareQueue
+	owner  queueOwner
 }
 
 func (t *target) answer(conn net.Conn, pooled bool) (err error) {
@@ -126,7 +130,7 @@ func (t *target) handle(request, value byte, rest io.Reader) (reply []byte, err 
 		return binary.BigEndian.AppendUint32(nil, uint32(n)), nil
 	case requestCopies:
 		return binary.Append(nil, binary.BigEndian, t.node.Snapshot().RDMA.Copied)
-	case requestOpenQueue:
+	case requestOpenQueue, requestOpenElsewhere:
 		if err := binary.Read(rest, binary.BigEndian, &open); err != nil {
 			return nil, err
 		}
