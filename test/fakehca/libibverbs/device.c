@@ -51,6 +51,8 @@ int firmware(struct device *d, enum call call)
 	lock();
 	d->calls[call].count++;
 	long start = now_us() + (d->jitter_us ? random() % d->jitter_us : 0);
+	if (d->serial_us)
+		start = d->firmware_free_at = (start > d->firmware_free_at ? start : d->firmware_free_at) + d->serial_us;
 	for (;;) {
 		long left = start + d->calls[call].delay_us - now_us();
 		if (d->firmware_hung) {

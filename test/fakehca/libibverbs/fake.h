@@ -49,6 +49,9 @@ enum {
 	X(removed)         /* a fatal event is raised, requests never complete, and calls that destroy nothing fail with EIO */ \
 	X(jitter_us)       /* the most that a control call takes in addition, at random */ \
 	X(packet_us)       /* the time that a packet of an RDMA write or read takes */ \
+	X(ingress_us)      /* the time that a packet of an RDMA write takes at this device, whose senders wait for each other */ \
+	X(serial_us)       /* the time that each command takes in addition, while no other one runs */ \
+	X(process_stopped) /* posts and polls wait, as if their process were stopped */ \
 	X(max_mr_size)     /* ibv_reg_mr refuses more */ \
 	X(max_inline)      /* ibv_create_qp refuses more */ \
 	X(scatter_bytes)   /* the longest read that is delivered inside its completion */ \
@@ -91,6 +94,7 @@ struct device {
 		long delay_us, error, count;
 	} calls[CALL_COUNT];
 	struct context *contexts;
+	long ingress_free_at, firmware_free_at;
 
 	struct key keys[MAX_KEYS];
 	uint32_t keys_used, windows_allocated;

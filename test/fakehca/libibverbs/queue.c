@@ -89,7 +89,7 @@ static void flush_by_command(struct qp *qp)
 static void lock_for_post(struct qp *qp)
 {
 	lock();
-	while (qp->flushing) {
+	while (qp->flushing || qp->device->process_stopped) {
 		unlock();
 		usleep(1000);
 		lock();
@@ -111,6 +111,11 @@ int poll_cq(struct ibv_cq *queue, int most, struct ibv_wc *wc)
 	struct cq *cq = (struct cq *)queue;
 	int count = 0;
 	lock();
+	while (device_of(queue->context)->process_stopped) {
+		unlock();
+		usleep(1000);
+		lock();
+	}
 	while (count < most && cq->head != cq->tail) {
 		struct completion *c = &cq->ring[cq->head++ % (2 * MAX_DEPTH)];
 		if (c->scatter_to)

@@ -134,6 +134,10 @@ static int step_rdma(struct qp *qp, struct qp *peer, struct request *r)
 	}
 	if (qp->device->packet_us)
 		qp->next_packet_at = now_us() + qp->device->packet_us;
+	if (peer->device->ingress_us && !reads) {
+		long *free_at = &peer->device->ingress_free_at;
+		qp->next_packet_at = *free_at = (*free_at > now_us() ? *free_at : now_us()) + peer->device->ingress_us;
+	}
 	r->done += length;
 	return r->done == r->sge.length ? IBV_WC_SUCCESS : PROGRESS;
 }
