@@ -84,6 +84,16 @@ func (s semaphore) acquire(cancel <-chan struct{}) bool {
 	}
 }
 
+// tryAcquire takes a turn if one is free.
+func (s semaphore) tryAcquire() bool {
+	select {
+	case s <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
 func (s semaphore) release() { <-s }
 
 // domains holds the domains of a Kind.
@@ -92,20 +102,22 @@ type domains struct {
 	open     map[domainName]*domain // those that new connections may use
 	live     map[*domain]struct{}   // those whose device is not closed yet
 	isolated map[domainName]isolation
-	setups   map[string]semaphore // by port
+	limits   map[string]portLimits // by port
 }
 
-// setupsOf returns the semaphore for connection setups on a port.
-func (all *domains) setupsOf(port Port) semaphore {
+// portLimits bound a port's connection setups, and its tests of silence.
+type portLimits struct{ setups, tests semaphore }
+
+func (all *domains) limitsOf(port Port) portLimits {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if all.setups == nil {
-		all.setups = make(map[string]semaphore)
+	if all.limits == nil {
+		all.limits = make(map[string]portLimits)
 	}
-	if all.setups[port.String()] == nil {
-		all.setups[port.String()] = make(semaphore, maxControlCalls)
+	if _, known := all.limits[port.String()]; !known {
+		all.limits[port.String()] = portLimits{make(semaphore, maxControlCalls), make(semaphore, maxTests)}
 	}
-	return all.setups[port.String()]
+	return all.limits[port.String()]
 }
 
 // acquireDomain returns the domain for a new connection, which must release it. An isolated session never gets the shared one.
@@ -177,8 +189,8 @@ func (all *domains) unreleased() error {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	mapped, total := make(map[string]uint64), uint64(0)
-	for port, setups := range all.setups {
-		if len(setups) > 0 {
+	for port, limits := range all.limits {
+		if len(limits.setups) > 0 {
 			mapped[port] = 0
 		}
 	}

@@ -88,6 +88,7 @@ func (c *Conn) tearDown() {
 	defer close(c.gone)
 	c.works.Wait()
 	awaitUnlocked(&c.writing)
+	defer c.out.test.end()
 	fence := sync.OnceFunc(func() { close(c.fenced) })
 	defer fence()
 	if c.domain == nil {

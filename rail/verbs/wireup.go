@@ -146,11 +146,11 @@ func (c *Conn) unwired(err error) error {
 // openCard creates the local end: the protection domain, the buffers, and the queue pair with its receives. It holds no lock during
 // control calls, so that Kill and WriteNow never wait for the device.
 func (c *Conn) openCard() error {
-	setups := c.kind.common().domains.setupsOf(c.path.port)
-	if !setups.acquire(c.stop) {
+	limits := c.kind.common().domains.limitsOf(c.path.port)
+	if !limits.setups.acquire(c.stop) {
 		return os.ErrClosed
 	}
-	defer setups.release()
+	defer limits.setups.release()
 	p, err := c.path.refresh(sysfs)
 	if err != nil {
 		return err
@@ -177,7 +177,7 @@ func (c *Conn) openCard() error {
 		return err
 	}
 	if l, ok := c.link.(testingLink); ok && l.TestsHCAs() {
-		if err := c.out.test.registerScratch(card); err != nil {
+		if err := c.out.test.prepare(card, limits.tests); err != nil {
 			return err
 		}
 	}

@@ -81,7 +81,7 @@ func TestMeasureCrowdedPort(t *testing.T) {
 	measuring(t)
 	for _, peers := range []int{20, 100} {
 		for name, outage := range map[string]time.Duration{"a failure": 2 * time.Second, "a pause": 100 * time.Millisecond} {
-			sessions(t, fmt.Sprintf("%d peers after %s", peers, name), 3, func(t *testing.T) time.Duration {
+			sessions(t, fmt.Sprintf("%d peers after %s", peers, name), 5, func(t *testing.T) time.Duration {
 				hub := start(t, actors.Config{}, device(1).rail(), device(3).rail())
 				var puts []func() error
 				for range peers {
@@ -98,7 +98,7 @@ func TestMeasureCrowdedPort(t *testing.T) {
 				other := device(3).since("written_bytes")
 				var stops []func() time.Duration
 				for _, put := range puts {
-					stops = append(stops, flood(t, 1, 20*time.Millisecond, put))
+					stops = append(stops, flood(t, 1, time.Duration(peers)*time.Millisecond*2/3, put))
 				}
 				time.Sleep(200 * time.Millisecond)
 				d := device(1)
