@@ -4,16 +4,15 @@ package rdmacheck
 
 import (
 	"net/netip"
-	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 func TestTheSecondProcessReportsItsErrorAndEnds(t *testing.T) {
-	if os.Getenv("RAILYARD_EMULATED") != "" {
-		t.Skip("an emulated program cannot run itself")
-	}
+	testenv.SkipIfEmulated(t, "a program cannot run itself")
 	at := &target{rails: loopback}
 	reply := at.handleQueue(requestOpenElsewhere, openRequest{At: netip.MustParseAddr("127.0.0.1").As16()})
 	require.Equal(t, "no usable RDMA port has the address 127.0.0.1", reply.failure())
