@@ -213,9 +213,7 @@ func TestEarlyFencesCanBeDisabled(t *testing.T) {
 
 // The hub's firmware hangs, so no fence ends, and no further connection of its port gets a turn.
 func TestAPortFencesOnlySomeConnectionsAtOnce(t *testing.T) {
-	if !*long {
-		t.Skip("it needs -long")
-	}
+	measuring(t) // on a busy machine, too few connections are tested before their own retries run out
 	const peers, most = 24, 16
 	inSomeSession(t, func(t *testing.T) bool {
 		hub := start(t, steady, device(1).rail(), device(3).rail())
