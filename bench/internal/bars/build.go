@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+
+	"railyard/internal/support/release"
 )
 
 // Contenders that are not directories of this module.
@@ -37,16 +39,11 @@ func compile(cmd *exec.Cmd) error {
 	return nil
 }
 
-// The scripts take the output file and the commit. The baseline runs today's loads, so they may use only that commit's API.
-// A release's name is looked up in docs/compatibility.md, because a clone may have no tags.
+// The scripts take the output file, and a commit's source. The baseline runs today's loads, so they may use only that commit's API.
 const (
 	fromRoot    = `set -eo pipefail; cd "$(go list -m -f '{{.Dir}}' railyard)"; `
 	buildPerf   = fromRoot + `go build -ldflags=-w -o "$1" ./cmd/railyard`
-	buildCommit = fromRoot + `release=$(awk -v name="$2" 'NF == 5 && $2 == name && $4 ~ /^[0-9a-f]+$/ { print $4 }' docs/compatibility.md)
-commit=$(git rev-parse --verify --end-of-options "${release:-$2}^{commit}")
-tree="$1-$commit"
-mkdir -p "$tree"
-git archive "$commit" | tar -xC "$tree"
+	buildCommit = fromRoot + `tree=$2
 rm -rf "$tree/bench/rails" "$tree/bench/internal" "$tree/internal/support"
 cp -R bench/rails bench/internal "$tree/bench"
 cp -R internal/support "$tree/internal"
@@ -54,6 +51,23 @@ cp -R internal/support "$tree/internal"
 grep -qs PutV "$tree/actors/ref.go" || rm "$tree/bench/rails/pieces.go"
 go build -C "$tree/bench" -buildvcs=false -ldflags=-w -o "$1" ./rails`
 )
+
+// buildRelease builds the contender "rails" against a release or commit.
+func buildRelease(ctx context.Context, output, name string) error {
+	root, err := release.Root()
+	if err != nil {
+		return err
+	}
+	commit, err := release.Commit(root, name)
+	if err != nil {
+		return err
+	}
+	tree := output + "-" + commit
+	if err := release.Unpack(root, commit, tree); err != nil {
+		return err
+	}
+	return compile(exec.CommandContext(ctx, "bash", "-c", buildCommit, "bash", output, tree))
+}
 
 // build builds what the chosen rows need.
 func (p Program) build(ctx context.Context, dir, baseline string) error {
@@ -74,9 +88,9 @@ func (p Program) build(ctx context.Context, dir, baseline string) error {
 		case Perf:
 			err = compile(exec.CommandContext(ctx, "bash", "-c", buildPerf, "bash", filepath.Join(dir, name)))
 		case Baseline:
-			err = compile(exec.CommandContext(ctx, "bash", "-c", buildCommit, "bash", filepath.Join(dir, name), baseline))
+			err = buildRelease(ctx, filepath.Join(dir, name), baseline)
 		case Reference:
-			err = compile(exec.CommandContext(ctx, "bash", "-c", buildCommit, "bash", filepath.Join(dir, name), Reference))
+			err = buildRelease(ctx, filepath.Join(dir, name), Reference)
 		default:
 			err = Build(ctx, dir, []string{name})
 		}
