@@ -9,7 +9,7 @@ import (
 
 	"railyard/endpoint"
 	"railyard/endpoint/session"
-	"railyard/internal/cause"
+	"railyard/internal/escape"
 )
 
 // This file: how the sender's node learns that a message was refused where it arrived, by a message of the framework.
@@ -30,7 +30,7 @@ type RefusedError struct {
 }
 
 // Error implements error.
-func (e *RefusedError) Error() string { return "refused by the peer: " + cause.Printable(e.Reason) }
+func (e *RefusedError) Error() string { return "refused by the peer: " + escape.Text(e.Reason) }
 
 // Unwrap returns the sentinel error for the refusal, or nil if there is none.
 func (e *RefusedError) Unwrap() error { return e.kind }

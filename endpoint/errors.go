@@ -75,5 +75,5 @@ func withLastFailure(text string, kind, failure error) error {
 
 // opError returns the error of an operation that has not started.
 func (e *Endpoint) opError(kind rma.OpKind, err error) error {
-	return cause.AtPeer(&rma.OpError{Op: kind.String(), Err: err}, e.address)
+	return &rma.OpError{Op: kind.String(), Err: err, Peer: e.address}
 }

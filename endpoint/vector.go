@@ -31,10 +31,7 @@ func (e *Endpoint) GetV(ctx context.Context, key rma.Key, pieces []rma.Piece, op
 	return e.run(ctx, &rma.OpConfig{Kind: rma.GetOp, Key: key, Pieces: pieces}, opts...)
 }
 
-// mayCrossBlocks reports whether a plain put or get is for a joined region, and so must be cut like a vector. The key of such a region
-// has a layout, which is not exported, and which a key made from its fields lacks.
+// mayCrossBlocks reports whether a plain put or get is for a joined region, and so must be cut like a vector.
 func mayCrossBlocks(c *rma.OpConfig) bool {
-	k := &c.Key
-	return c.Pieces == nil && len(c.Data) > 1 &&
-		*k != rma.NewKey(rma.KeyConfig{Region: k.Region(), Token: k.Token(), Len: k.Len(), Rights: k.Rights()})
+	return c.Pieces == nil && len(c.Data) > 1 && c.Key.Joined()
 }

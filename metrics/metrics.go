@@ -33,6 +33,7 @@ const (
 type Watcher struct {
 	registry prometheus.Registerer
 	gap      *prometheus.HistogramVec
+	stall    *prometheus.HistogramVec
 	stages   *prometheus.HistogramVec
 	rerouted *prometheus.CounterVec
 	kinds    *prometheus.CounterVec
@@ -68,7 +69,9 @@ func Watch(events *rail.Events, registry prometheus.Registerer) (*Watcher, error
 	w := &Watcher{
 		registry: registry, rails: map[railName]*moments{},
 		gap: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "railyard_failover_gap_seconds", Buckets: buckets,
-			Help: "Time for which the traffic of a failed rail stalled, in seconds."}, []string{"local"}),
+			Help: "Time from the last byte on a failed rail until it was retired, in seconds."}, []string{"local"}),
+		stall: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "railyard_failover_stall_seconds", Buckets: buckets,
+			Help: "Time for which traffic waited because one rail or all had failed, in seconds."}, []string{"local"}),
 		stages: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "railyard_failover_stage_seconds", Buckets: buckets,
 			Help: "Duration of each failover stage, in seconds."}, []string{"local", "stage"}),
 		rerouted: prometheus.NewCounterVec(prometheus.CounterOpts{Name: "railyard_rerouted_bytes_total",
@@ -105,6 +108,7 @@ func Watch(events *rail.Events, registry prometheus.Registerer) (*Watcher, error
 func (w *Watcher) Expect(locals ...string) {
 	for _, local := range locals {
 		w.gap.WithLabelValues(local)
+		w.stall.WithLabelValues(local)
 		w.rerouted.WithLabelValues(local)
 		for _, stage := range []string{suspicion, settling, outage, probation} {
 			w.stages.WithLabelValues(local, stage)
@@ -113,7 +117,7 @@ func (w *Watcher) Expect(locals ...string) {
 }
 
 func (w *Watcher) all() []prometheus.Collector {
-	return []prometheus.Collector{w.gap, w.stages, w.rerouted, w.kinds, w.missed}
+	return []prometheus.Collector{w.gap, w.stall, w.stages, w.rerouted, w.kinds, w.missed}
 }
 
 // Close stops the watcher and unregisters its metrics.
@@ -150,6 +154,9 @@ func (w *Watcher) take(e rail.Event) {
 		m.suspected = e.At
 	case rail.RailTrusted:
 		m.suspected = time.Time{}
+		if e.Stall > 0 {
+			w.stall.WithLabelValues(e.Local).Observe(e.Stall.Seconds())
+		}
 	case rail.RailDown:
 		w.stage(e, suspicion, &m.suspected)
 		m.lost, m.generation, m.rejoined = e.At, e.Generation, time.Time{}
@@ -159,6 +166,7 @@ func (w *Watcher) take(e rail.Event) {
 		m.settled = time.Time{}
 	case rail.RailRetired:
 		w.gap.WithLabelValues(e.Local).Observe(e.Gap.Seconds())
+		w.stall.WithLabelValues(e.Local).Observe(e.Stall.Seconds())
 		w.rerouted.WithLabelValues(e.Local).Add(float64(e.Rerouted))
 		if m.generation == e.Generation && !m.lost.IsZero() {
 			w.stage(e, settling, &m.lost)

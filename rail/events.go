@@ -19,7 +19,7 @@ const (
 	RailUp EventKind = iota + 1
 	// RailSuspect means that the rail timed out, and gets no new traffic.
 	RailSuspect
-	// RailTrusted means that a suspect rail responded before it was retired.
+	// RailTrusted means that a suspect rail responded before it was retired. It sets Stall if all rails had been silent.
 	RailTrusted
 	// RailDown means that the rail's connection failed. It sets Class, Cause and InFlight.
 	RailDown
@@ -109,6 +109,7 @@ type Event struct {
 	// Missed counts the events that this subscriber lost just before this one because it was slow.
 	Missed uint64
 	// Stall is the part of Gap for which traffic waited. A recall usually moves that to other rails much earlier (RailRetired).
+	// If all rails fall silent, none is retired, and Stall is how long traffic waited for the first to respond again (RailTrusted).
 	Stall time.Duration
 }
 

@@ -114,20 +114,12 @@ type OpError struct {
 	ID wire.OpID
 	// Err is the cause. It is never nil.
 	Err error
-
-	peer string
-}
-
-func init() {
-	cause.AtPeer = func(err error, peer string) error {
-		named := *err.(*OpError) //nolint:errorlint // callers pass nothing else
-		named.peer = peer
-		return &named
-	}
+	// Peer is the address of the other node. It is empty if the error did not come from an endpoint.
+	Peer string
 }
 
 // Error names the operation, its peer and the cause.
-func (e *OpError) Error() string { return cause.During(cause.Transfer(e.Op, e.peer), e.Err).Error() }
+func (e *OpError) Error() string { return cause.During(cause.Transfer(e.Op, e.Peer), e.Err).Error() }
 
 // Unwrap returns the cause.
 func (e *OpError) Unwrap() error { return e.Err }

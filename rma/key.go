@@ -74,6 +74,9 @@ func (k Key) Len() uint64 { return k.length }
 // Rights returns the access that the key grants.
 func (k Key) Rights() Rights { return k.rights }
 
+// Joined reports whether the key is that of a region of several blocks. A key from [Key.UnmarshalBinary] or [NewKey] does not know that.
+func (k Key) Joined() bool { return k.blocks > 0 }
+
 // IsZero reports whether k is the zero key, which grants nothing.
 func (k Key) IsZero() bool { return k.Equal(Key{}) }
 

@@ -1,11 +1,14 @@
 package snapshot
 
 import (
+	"errors"
 	"slices"
 	"sync"
 	"time"
 
+	"railyard/internal/cause"
 	"railyard/rail"
+	"railyard/supervision"
 	"railyard/wire"
 )
 
@@ -79,6 +82,14 @@ type railName struct {
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
+// causeOf returns the text of an event's cause. It leaves out the rail and the generation, which the entry names.
+func causeOf(e rail.Event) string {
+	if failure, ok := errors.AsType[*supervision.Failure](e.Cause); ok && failure.Err != nil && e.Local != "" {
+		return cause.Brief(failure.Err).Error()
+	}
+	return e.Cause.Error()
+}
+
 // Take adds an event.
 func (l *Log) Take(e rail.Event) {
 	l.mu.Lock()
@@ -90,7 +101,7 @@ func (l *Log) Take(e rail.Event) {
 		InFlight: e.InFlight, Rerouted: e.Rerouted, Missed: e.Missed, StallMs: milliseconds(e.Stall),
 	}
 	if e.Cause != nil {
-		entry.Cause = e.Cause.Error()
+		entry.Cause = causeOf(e)
 	}
 	if len(l.events) == keptEvents {
 		l.events = l.events[:copy(l.events, l.events[keptEvents/4:])]

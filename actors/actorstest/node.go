@@ -67,7 +67,7 @@ func (c *Cluster) setUp(n *Node, own func(*actors.Node) error) func(*actors.Node
 				return err
 			}
 		}
-		kit.DeliverEarly(n.System)
+		kit.Of(n.System).DeliverEarly()
 		for _, setup := range c.setup {
 			setup(n)
 		}

@@ -120,6 +120,24 @@ func (s *Session) Trust(now time.Duration, g *Generation) {
 	}
 }
 
+// Outage implements sessionapi.Session.
+func (v libraryView) Outage(now time.Duration) time.Duration {
+	t := &v.s.lanes
+	since := now
+	stranded := false // work that was sent just before the silence
+	for g := range t.live() {
+		if !g.suspicion.active {
+			return 0
+		}
+		since = min(since, g.suspicion.silentSince)
+		stranded = stranded || g.suspicion.baseline.inFlight > 0
+	}
+	if !stranded && v.s.activity.lastWork < since {
+		return 0
+	}
+	return now - since
+}
+
 // findWitnesses starts the grace period of each suspect for which a working lane has become a witness.
 func (t *laneSet) findWitnesses() {
 	s := t.s

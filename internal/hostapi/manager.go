@@ -28,5 +28,5 @@ type Manager interface {
 	WaitsForPeer() bool
 }
 
-// ManagerOf returns the node's view of m, which must be an *endpoint.Manager. Package endpoint sets it, as it does [Of].
-var ManagerOf func(m outbound.Owner) Manager
+// ManagerOf returns the node's view of m, which must be an *endpoint.Manager.
+func ManagerOf(m outbound.Owner) Manager { return Views.Manager(m) }

@@ -14,6 +14,14 @@ func RunsActor(function string) bool {
 	return strings.HasPrefix(function, actorPackage+".(*actorContext).Invoke")
 }
 
+// IsOwnType reports whether protoactor defines a type, or the one that it points to.
+func IsOwnType(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return strings.HasPrefix(t.PkgPath(), strings.TrimSuffix(actorPackage, "actor"))
+}
+
 // Prompt reports whether sending to the process neither waits nor runs the application's code.
 func Prompt(p actor.Process) bool { return MailboxOf(p).Prompt || IsPlainFuture(p) }
 

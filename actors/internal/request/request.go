@@ -45,6 +45,7 @@ type Request struct {
 	mu sync.Mutex
 	// Owner of the rest: mu.
 	ended  bool
+	answer bool  // it has ended with a reply
 	ran    bool  // an actor has received a copy, or may have
 	copies int32 // that may still lead to a reply
 	active int32 // copies in a handler or a router
@@ -97,12 +98,20 @@ func (r *Request) finish(reply any, err error) {
 }
 
 // end marks the request as ended, and reports whether it was open.
-func (r *Request) end() bool {
+func (r *Request) end(answer bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	open := !r.ended
 	r.ended = true
+	r.answer = r.answer || open && answer
 	return open
+}
+
+// Answered reports whether the request has had its reply and was never passed on, so that no actor has a reason to send another.
+func (r *Request) Answered() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.answer && r.passes == 0
 }
 
 // Ended reports whether the request has its result.
@@ -121,7 +130,7 @@ func (r *Request) Received() bool {
 
 // Reply ends the request with an actor's answer, and reports whether it was open.
 func (r *Request) Reply(reply any, err error) bool {
-	open := r.end()
+	open := r.end(err == nil)
 	if open {
 		r.finish(reply, err)
 	}
@@ -133,7 +142,7 @@ func (r *Request) Abandon(cause error) { r.Reply(nil, rma.Unknown(cause)) }
 
 // Close ends the request without telling the waiter, who gets the result in another way. It reports whether the request was open.
 func (r *Request) Close() bool {
-	open := r.end()
+	open := r.end(r.role >= ForeignCall)
 	if open {
 		r.table.remove(r)
 		r.announce()

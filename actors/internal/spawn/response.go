@@ -39,7 +39,7 @@ const (
 	spawnShuttingDown = "shutdown"
 )
 
-var errShuttingDown = alsoMatches{cause.Reword(ErrSpawnFailed, "the peer is shutting down"), ErrTooManySpawned}
+var errShuttingDown = cause.Mark(cause.Reword(ErrSpawnFailed, "the peer is shutting down"), ErrTooManySpawned)
 
 // explainRefusal logs why a peer's spawn is refused, and returns the response.
 func (n *Node) explainRefusal(peer, reason string) *actor.MessageEnvelope {
@@ -62,23 +62,15 @@ func spawnRefusal(header actor.ReadonlyMessageHeader) error {
 	}
 	switch reason {
 	case spawnQueueFull:
-		return alsoMatches{cause.Reword(rma.ErrLimit,
+		return cause.Mark(cause.Reword(rma.ErrLimit,
 			"%d concurrent spawn requests are waiting at the peer (retry, with fewer at a time)",
-			maxSpawning), ErrTooManySpawned}
+			maxSpawning), ErrTooManySpawned)
 	case spawnShuttingDown:
 		return errShuttingDown
 	default:
-		return alsoMatches{ErrTooManySpawned, rma.ErrLimit}
+		return cause.Mark(ErrTooManySpawned, rma.ErrLimit)
 	}
 }
-
-// alsoMatches is an error that wraps a second one without showing its text, whose advice would not apply.
-type alsoMatches struct {
-	error
-	other error
-}
-
-func (e alsoMatches) Unwrap() []error { return []error{e.error, e.other} }
 
 // Result reads the activator's answer.
 func Result(message any) (*actor.PID, error) {

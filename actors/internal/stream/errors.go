@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+
+	"railyard/internal/cause"
 )
 
 // Package actors exports and documents these errors.
@@ -19,4 +21,4 @@ var (
 )
 
 // errUnserved also matches ErrStreamClosed, without printing it.
-var errUnserved = fmt.Errorf("%w, which has closed it unread%.0w", ErrStreamReset, ErrStreamClosed)
+var errUnserved = cause.Mark(fmt.Errorf("%w, which has closed it unread", ErrStreamReset), ErrStreamClosed)

@@ -45,21 +45,21 @@ type searchError struct {
 func (s *searchError) Error() string {
 	var causes, others []string
 	var first string
-	furthest := make(map[string]string)
-	s.eachCause(func(cause, address string) {
+	furthest := make(map[string]failureSummary)
+	s.eachCause(func(f failureSummary, address string) {
 		first = cmp.Or(first, address)
 		if address == first || address == "" {
-			causes = appendNew(causes, cause)
+			causes = appendNew(causes, f.text)
 			return
 		}
 		others = appendNew(others, address)
-		if known, ok := furthest[address]; !ok || progress(cause) > progress(known) {
-			furthest[address] = cause
+		if known, ok := furthest[address]; !ok || f.progress > known.progress {
+			furthest[address] = f
 		}
 	})
 	addresses := make(map[string][]string)
 	for _, address := range others {
-		if cause := furthest[address]; cause != causes[0] {
+		if cause := furthest[address].text; cause != causes[0] {
 			causes = appendNew(causes, cause)
 			addresses[cause] = append(addresses[cause], address)
 		}
@@ -76,17 +76,17 @@ func (s *searchError) Error() string {
 }
 
 // eachCause visits the failures of all attempts. The address is empty if the cause has its own details.
-func (s *searchError) eachCause(visit func(cause, address string)) {
+func (s *searchError) eachCause(visit func(f failureSummary, address string)) {
 	for _, err := range s.failures {
 		switch err := err.(type) { //nolint:errorlint // these are not wrapped, and errors.As would skip a level
 		case *searchError:
 			err.eachCause(visit)
 		case *addressError:
 			for _, failure := range err.failures {
-				visit(briefCause(failure), err.address)
+				visit(summarize(failure), err.address)
 			}
 		default:
-			visit(err.Error(), "")
+			visit(failureSummary{text: err.Error()}, "")
 		}
 	}
 }
@@ -96,15 +96,6 @@ const (
 	closedEarly = "connection closed before the handshake (is the peer starting, or behind a proxy?)"
 )
 
-// progress ranks a result of briefCause by how far its attempt got. An unusual cause says the most, and ranks highest.
-func progress(cause string) int {
-	usual := []string{noResponse, syscall.ENETUNREACH.Error(), syscall.EHOSTUNREACH.Error(), syscall.ECONNREFUSED.Error(), closedEarly}
-	if i := slices.Index(usual, cause); i >= 0 {
-		return i
-	}
-	return len(usual)
-}
-
 func appendNew(list []string, s string) []string {
 	if slices.Contains(list, s) {
 		return list
@@ -112,20 +103,27 @@ func appendNew(list []string, s string) []string {
 	return append(list, s)
 }
 
-// briefCause reduces the usual failures of a dial to a few words.
-func briefCause(err error) string {
-	for _, errno := range []syscall.Errno{syscall.ECONNREFUSED, syscall.EHOSTUNREACH, syscall.ENETUNREACH} {
-		if errors.Is(err, errno) {
-			return errno.Error()
-		}
+// failureSummary is a dial's failure in a few words, and a rank of how far its attempt got.
+type failureSummary struct {
+	text     string
+	progress int
+}
+
+// summarize ranks an unusual cause highest, since it says the most.
+func summarize(err error) failureSummary {
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return failureSummary{syscall.ECONNREFUSED.Error(), 3}
+	case errors.Is(err, syscall.EHOSTUNREACH):
+		return failureSummary{syscall.EHOSTUNREACH.Error(), 2}
+	case errors.Is(err, syscall.ENETUNREACH):
+		return failureSummary{syscall.ENETUNREACH.Error(), 1}
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
+		return failureSummary{closedEarly, 4}
+	case isTimeout(err) && !errors.Is(err, errNoHandshake):
+		return failureSummary{noResponse, 0}
 	}
-	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
-		return closedEarly
-	}
-	if isTimeout(err) && !errors.Is(err, errNoHandshake) {
-		return noResponse
-	}
-	return cause.Brief(err).Error()
+	return failureSummary{cause.Brief(err).Error(), 5}
 }
 
 func abridge(list []string, separator string) string {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"railyard/internal/cause"
 	"railyard/internal/mem"
 	"railyard/rma"
 )
@@ -64,7 +63,7 @@ func (t *Table) refuse(sender *actor.PID, id uint64, err error) {
 }
 
 func failure(kind rma.OpKind, peer string, err error) error {
-	return cause.AtPeer(&rma.OpError{Op: kind.String(), Err: err}, peer)
+	return &rma.OpError{Op: kind.String(), Err: err, Peer: peer}
 }
 
 // insert gives a request its ID, which it may take over from an orphan. Called with the lock held.

@@ -37,10 +37,12 @@ type entry struct {
 
 var (
 	otherAddress = regexp.MustCompile(`\d+\.\d+\.\d+\.\d+:\d+`)
+	lineNumber   = regexp.MustCompile(`line \d+`)
 	timestamp    = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:]+(Z|[+-][\d:]{5})`)
 )
 
 func (e *entry) print(text string) {
+	text = lineNumber.ReplaceAllString(text, "line N")
 	text = otherAddress.ReplaceAllString(strings.NewReplacer(e.names...).Replace(text), "ADDRESS")
 	e.lines = append(e.lines, "    "+timestamp.ReplaceAllString(text, "TIME"))
 }
@@ -80,10 +82,10 @@ func TestMistakes(t *testing.T) {
 		entries = append(entries, e)
 		running.Go(func() { t.Run(title, func(t *testing.T) { run(t, e) }) })
 	}
-	for _, m := range slices.Concat(bugs, timeouts, departures, transfers, arguments) {
+	for _, m := range slices.Concat(bugs, timeouts, departures, transfers, arguments, quiet, further) {
 		start(m.title, m.run)
 	}
-	for _, m := range connections {
+	for _, m := range slices.Concat(connections, setups, clusters) {
 		start(m.title, m.run)
 	}
 	running.Wait()

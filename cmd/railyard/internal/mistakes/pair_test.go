@@ -59,10 +59,10 @@ func (p *pair) configure(node int, cfg *actors.Config) {
 	switch node {
 	case 0:
 		p.clientLog = lines
-		cfg.JSONTypes = map[string]any{"result": result{}}
+		cfg.JSONTypes = map[string]any{"result": result{}, "subscribe": subscribe{}, "score": score{}}
 	case 1:
 		p.serverLog = lines
-		cfg.JSONTypes = map[string]any{"order": order{}}
+		cfg.JSONTypes = map[string]any{"order": order{}, "subscribe": subscribe{}, "score": score{}}
 		cfg.MaxMessage = 8 << 20
 	default:
 		cfg.Allow = []string{"public"}
