@@ -28,7 +28,7 @@ func main() {
 	cfg := actors.Config{
 		RequireTLS: true,
 		JSONTypes:  map[string]any{"status": status{}, "segment": segment{}, "commit": commit{}, "progress": progress{}},
-		Errors:     map[string]error{"checksum": errChecksum},
+		Errors:     map[string]error{"checksum": errChecksum, "storage": errStorage},
 	}
 	dir := flag.String("dir", "", "be a replica, and keep the copies in this directory")
 	flag.StringVar(&files.Certificate, "cert", "node.pem", "this node's certificate")

@@ -155,3 +155,33 @@ func TestDamagedPartIsNotCommitted(t *testing.T) {
 		}
 	}
 }
+
+func TestDamagedCopyIsSentAgain(t *testing.T) {
+	for _, size := range []int{10, 1000, 2000} {
+		s := newSite(t, 1000)
+		require.NoError(t, os.Mkdir(filepath.Join(s.dir, "a"), 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(s.dir, "a", s.name), make([]byte, size), 0o600))
+		_, cables := s.replica("a")
+		sender := s.sender(cables[0].Addr())
+		require.Error(t, sender.Wait())
+		assert.Contains(t, fmt.Sprint(sender.Stdout), "wrong checksum")
+		require.NoError(t, s.sender(cables[0].Addr()).Wait())
+		s.requireCopy("a")
+	}
+}
+
+func TestFullDiskEndsTheCopyAndLeavesNoPart(t *testing.T) {
+	if _, err := os.Stat("/dev/full"); err != nil {
+		t.Skip(err)
+	}
+	s := newSite(t, 1000)
+	part := filepath.Join(s.dir, "a", s.name+".part")
+	require.NoError(t, os.Mkdir(filepath.Dir(part), 0o700))
+	require.NoError(t, os.Symlink("/dev/full", part))
+	_, cables := s.replica("a")
+	sender := s.sender(cables[0].Addr())
+	require.Error(t, sender.Wait())
+	assert.Contains(t, fmt.Sprint(sender.Stdout), "no space left")
+	assert.NotContains(t, fmt.Sprint(sender.Stdout), "retrying: call "+cables[0].Addr()+"/replica: "+errStorage.Error())
+	assert.NoFileExists(t, part)
+}

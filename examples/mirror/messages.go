@@ -29,7 +29,11 @@ type (
 	}
 )
 
-var errChecksum = errors.New("the copy had a wrong checksum, and was removed (has the file changed?)")
+var (
+	errChecksum = errors.New("the copy had a wrong checksum, and was removed (run again, unless the file is still changing)")
+	errStorage  = errors.New("the replica cannot store the file")
+	errSource   = errors.New("cannot read")
+)
 
 func digestOf(file *os.File) (sum digest, size int64, err error) {
 	hash := sha256.New()
