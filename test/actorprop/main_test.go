@@ -4,11 +4,10 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/mutation"
 )
 
 func TestMutantsMatchTheSource(t *testing.T) {
-	for _, m := range mutants {
-		_, err := m.source("../..")
-		require.NoError(t, err, m.name)
-	}
+	require.NoError(t, mutation.Check("../..", woven()))
 }

@@ -115,6 +115,32 @@ func weaveFile(text string, sites []site) (string, error) {
 
 // build compiles the command pkg with the mutated sources into a new directory below tmp, and returns the binary's path.
 func (woven sources) build(ctx context.Context, root, tmp, pkg string) (string, error) {
+	return woven.compile(ctx, root, tmp, pkg, "build")
+}
+
+// BuildTest compiles the tests of pkg with all mutants of the list, which must use «on», into a new directory below tmp. It returns the
+// binary's path. It serves checkers that are no simulators, since their seeds do not fix a run.
+func BuildTest(ctx context.Context, tmp, pkg string, list []Mutant) (string, error) {
+	root, err := ModuleRoot()
+	if err != nil {
+		return "", err
+	}
+	if i := slices.IndexFunc(list, func(m Mutant) bool { return !m.switched() }); i >= 0 {
+		return "", fmt.Errorf("%w: %s has no switch", errMisfit, list[i].Name)
+	}
+	woven, err := weave(root, list, (*Mutant).switched)
+	if err != nil {
+		return "", err
+	}
+	return woven.compile(ctx, root, tmp, pkg, "test", "-c", "-vet=off")
+}
+
+// Environment returns the environment in which such a binary has the mutant with that index.
+func Environment(index int) []string {
+	return append(os.Environ(), fmt.Sprint(switchVariable, "=", index+1))
+}
+
+func (woven sources) compile(ctx context.Context, root, tmp, pkg string, verb ...string) (string, error) {
 	dir, err := os.MkdirTemp(tmp, "")
 	if err != nil {
 		return "", err
@@ -124,7 +150,7 @@ func (woven sources) build(ctx context.Context, root, tmp, pkg string) (string, 
 		return "", fmt.Errorf("cannot write the mutated sources: %w", err)
 	}
 	binary := filepath.Join(dir, "sim")
-	cmd := exec.CommandContext(ctx, "go", "build", "-overlay", overlay, "-o", binary, pkg)
+	cmd := exec.CommandContext(ctx, "go", append(verb, "-overlay", overlay, "-o", binary, pkg)...)
 	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%s does not build with its mutants: %w\n%s", pkg, err, out)
