@@ -46,6 +46,20 @@
 // cannot decode or does not allow also raises a rail.MessageRefused event, and a MessageUndelivered at the sender. It never
 // affects the rail or other messages. A watch yields at most one Terminated, at the latest when the session ends.
 //
+// # Futures and requests
+//
+// A RequestFuture to another node fails with rma.ErrOutcomeUnknown if its request may have run, and with actor.ErrDeadLetter if it has not.
+// It differs from [Ask] in three ways:
+//
+//   - Its timeout is actor.ErrTimeout, which does not match rma.ErrOutcomeUnknown, although the request may have run.
+//   - If an actor forwards the request to an actor that does not exist, the future fails with actor.ErrDeadLetter, although the first actor
+//     has run.
+//   - An error that the actor responds with is sent like any other reply. If its type can be serialized, it becomes the future's result
+//     value. Otherwise, as with errors.New, it is not sent, and the future times out.
+//
+// An actor that uses Request gets nothing if the peer dies after it has confirmed the request's arrival, so it should also watch the
+// receiver. Peers of older releases report fewer failures, and a call whose failure is not reported waits until its deadline.
+//
 // # Goroutines
 //
 // Once an actor with an unbounded mailbox and protoactor's default dispatcher has received a remote message, it runs on goroutines that

@@ -148,11 +148,15 @@ type leaseTerms pool.Terms
 // end when it is restarted, after its Restarting handler has returned. A remote owner must be one that this node may watch.
 //
 // The sender of a call or a future's request is not an actor, and is refused: give such a buffer a time limit.
+//
+// A remote owner that restarts after a panic keeps its buffers. If the owner has already stopped, the lease succeeds, and the buffer ends
+// as soon as this node finds that out.
 func OwnedBy(owner *actor.PID) LeaseOption {
 	return func(t *leaseTerms) { t.Owned, t.Owner = true, owner }
 }
 
-// ExpiresAfter ends a buffer after a time, which counts from the return of Lease or Keep.
+// ExpiresAfter ends a buffer after a time, which counts from the return of Lease or Keep. Puts do not extend it, so allow for the slowest
+// upload.
 func ExpiresAfter(limit time.Duration) LeaseOption {
 	return func(t *leaseTerms) { t.Timed, t.Limit = true, limit }
 }

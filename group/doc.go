@@ -15,4 +15,18 @@
 //
 // A kind without a [Store] can be supervised and called. Its actors get no broadcasts and no [Joined], they are live as soon as they are
 // spawned, and their own node restarts them after a panic, unknown to the group.
+//
+// # Limits
+//
+//   - The owner's node keeps up to four copies of broadcast data, on top of its MaxMemory: the current version, the next one, and two older
+//     ones that slow members are still fetching.
+//   - A Store must fit two versions, or three if their sizes vary. Add one for each further member on the same node that may be busy when a
+//     broadcast arrives.
+//   - If a store has no space for a new version for a second, the member does not get that version. A member that is still starting is then
+//     restarted. A live one keeps its old version, and is offered the current one again at least every 11 s.
+//   - A slow member can skip versions. A new broadcast normally aborts the transfer of the previous one. But a member that has already
+//     missed a version finishes its transfer first, and then fetches the newest.
+//   - Over RDMA, the memory of a replaced version stays in use for up to 750 ms, so that reads in progress can finish.
+//   - A member that a partition has cut off keeps running for its own node's OutageLimit. It can run at the same time as its replacement,
+//     but the group calls only the replacement.
 package group

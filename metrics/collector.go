@@ -26,7 +26,7 @@ var (
 	copies    = describe("railyard_message_copy_bytes_total", "Bytes sent again on another rail because one was late.")
 	messages  = describe("railyard_messages_total", "Messages to and from other nodes.", "direction")
 	total     = describe("railyard_bytes_total", "Bytes transferred on all rails, including headers and retransmissions.", "direction")
-	ended     = describe("railyard_operations_total", "Finished puts, gets and flushes, by result.", "result")
+	ended     = describe("railyard_operations_total", "Puts, gets and flushes that were completed, canceled or refused.", "result")
 	putTime   = describe("railyard_put_seconds", "Put latency from start to completion, in seconds.")
 	getTime   = describe("railyard_get_seconds", "Get latency from start to completion, in seconds.")
 	sendTime  = describe("railyard_message_seconds",
@@ -34,7 +34,7 @@ var (
 	regions      = describe("railyard_regions", "Registered regions.")
 	regionsLimit = describe("railyard_regions_limit", "Maximum number of registered regions.")
 	overloaded   = describe("railyard_overloaded", "1 while the node's goroutines wait 10 ms or more for a CPU.")
-	endpoints    = describe("railyard_endpoints", "Peers.")
+	endpoints    = describe("railyard_endpoints", "Peers that have a session with this node.")
 	rails        = describe("railyard_rails", "Rails in each state.", "state")
 
 	window      = describe("railyard_window_bytes", "Maximum size of the peer's flow-control window, in bytes.", ofPeer...)
@@ -44,15 +44,18 @@ var (
 	independent = describe("railyard_independent_paths", "Working rails to the peer that share no NIC at either end.", ofPeer...)
 
 	peerUp     = describe("railyard_peer_up", "Whether a rail to the peer works. A lost peer stays at 0 for an hour.", ofPeer...)
-	nicDrained = describe("railyard_nic_drained", "Whether the local NIC is drained.", "nic")
+	nicDrained = describe("railyard_nic_drained", "Whether the local NIC is drained. Its rails then do not count as down.", "nic")
 
 	railUp       = describe("railyard_rail_up", "Whether the rail is up or in probation. Absent while it is out of service.", ofRail...)
 	railBytes    = describe("railyard_rail_bytes_total", "Bytes transferred on the rail.", append(ofRail[:4:4], "direction")...)
 	railInFlight = describe("railyard_rail_in_flight_bytes", "Bytes sent and not acknowledged.", ofRail...)
 	railTrip     = describe("railyard_rail_round_trip_seconds", "Smoothed round-trip time, in seconds.", ofRail...)
-	railRate     = describe("railyard_rail_rate_bytes_per_second", "Estimated capacity of the rail, in bytes per second.", ofRail...)
-	railWeight   = describe("railyard_rail_weight", "Fraction of its normal traffic share that the rail receives, from 0 to 1.", ofRail...)
-	railLoss     = describe("railyard_rail_loss_ratio", "Recent fraction of the packets sent on the rail that were lost.", ofRail...)
+	railRate     = describe("railyard_rail_rate_bytes_per_second",
+		"Estimated capacity of the rail, in bytes per second. Bulk both ways can make a reading several times too high.", ofRail...)
+	railWeight = describe("railyard_rail_weight",
+		"Fraction of its normal traffic that the rail gets: below 1 in probation, and 0 while it is slow, lossy or a standby.", ofRail...)
+	railLoss = describe("railyard_rail_loss_ratio",
+		"Recent fraction of the packets sent on the rail that were lost. Only for TCP on Linux.", ofRail...)
 	railDegraded = describe("railyard_rail_degraded", "Whether traffic avoids the rail for that reason.", append(ofRail[:4:4], "reason")...)
 	railLost     = describe("railyard_rail_restarts_total", "Connections lost on the rail.", ofRail...)
 )

@@ -10,9 +10,10 @@ var (
 	rdmaRegistrations = describe("railyard_rdma_registrations", "Registrations of application memory with RDMA devices.")
 	rdmaPinned        = describe("railyard_rdma_pinned_bytes", "Bytes that count against RLIMIT_MEMLOCK.")
 	rdmaFailures      = describe("railyard_rdma_registration_failures_total", "Registrations that failed or exceeded the limit.")
-	rdmaPayload       = describe("railyard_rdma_payload_bytes_total", "Payload of puts and gets on RDMA rails.", "path")
-	rdmaCopied        = describe("railyard_rdma_copied_bytes_total", "Payload that went through a bounce buffer.", "reason")
-	rdmaKeysRefused   = describe("railyard_rdma_keys_refused_total", "Remote keys refused, so that the peer copied its puts.", "reason")
+	rdmaPayload       = describe("railyard_rdma_payload_bytes_total",
+		"Payload of puts and gets on RDMA rails: zero_copy, copied, or fallback if the peer could not register the region.", "path")
+	rdmaCopied      = describe("railyard_rdma_copied_bytes_total", "Payload that went through a bounce buffer.", "reason")
+	rdmaKeysRefused = describe("railyard_rdma_keys_refused_total", "Remote keys refused, so that the peer copied its puts.", "reason")
 )
 
 func (s scrape) rdma(r snapshot.RDMA) {

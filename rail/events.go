@@ -21,16 +21,17 @@ const (
 	RailSuspect
 	// RailTrusted means that a suspect rail responded before it was retired. It sets Stall if all rails had been silent.
 	RailTrusted
-	// RailDown means that the rail's connection failed. It sets Class, Cause and InFlight.
+	// RailDown means that the rail's connection failed. It sets Class, Cause and InFlight. If it repeats, check the cable, switch port, MTU
+	// and driver. A rail that closes because its session ends does not cause it.
 	RailDown
 	// RailRejoined means that the rail reconnected after Outage.
 	RailRejoined
 	// RailRetired means that both ends agree on what the failed connection delivered, and other rails take over the rest. It sets
 	// InFlight, Rerouted, Gap and Stall.
 	RailRetired
-	// RailGaveUp means that the policy stopped the rail for the rest of the session.
+	// RailGaveUp means that the policy stopped the rail for the rest of the session. Check that the nodes' settings and versions match.
 	RailGaveUp
-	// RailNeverUp means that a rail has not connected since the session began. It is still retried.
+	// RailNeverUp means that a rail has not connected since the session began. It is still retried. Check its address, route and firewall.
 	RailNeverUp
 	// EndpointUp means that the first rail to a peer is up.
 	EndpointUp
@@ -43,12 +44,12 @@ const (
 	// DeviceWarning means that a NIC is unavailable or misconfigured; Cause has the remedy. Peer is set if it affects only one
 	// peer.
 	DeviceWarning
-	// DeviceIgnored means that discovery skipped the NIC named in Local. It is published for each new peer, and when the reason
-	// changes.
+	// DeviceIgnored means that discovery skipped the NIC named in Local. It is published for each new peer, and when the reason changes. To
+	// use that NIC, name it in a binding.
 	DeviceIgnored
 	// DeviceJoined means that the address in Local appeared or returned.
 	DeviceJoined
-	// DeviceGone means that the address in Local was missing for too long, and its rails are removed.
+	// DeviceGone means that the address in Local has been missing for a minute, and its rails are removed. It is used again if it returns.
 	DeviceGone
 	// RailEnded means that the rail was removed, because a NIC is gone or another pair replaced it. Its number may be reused.
 	RailEnded
@@ -56,7 +57,8 @@ const (
 	DeviceDrained
 	// DeviceUndrained means that the NIC named in Local is back in service.
 	DeviceUndrained
-	// RailRedialed means that a connection stayed much slower than others on the same NICs, and is replaced by one from another port.
+	// RailRedialed means that a connection stayed much slower than others on the same NICs, and is replaced by one from another port. If
+	// that is frequent, look for a congested ECMP route.
 	RailRedialed
 	// RailDegraded means that the rail works, but is so much slower or lossier than another that traffic avoids it. Cause says which.
 	RailDegraded

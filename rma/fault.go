@@ -9,6 +9,12 @@ import (
 
 // ErrFault means that memory of the operation could not be read or written, at this node or at the peer: for example a mapping that is
 // read-only, or whose file was truncated. Part of the data may have been transferred; nothing lands afterwards, and nobody is notified.
+//
+// Other operations continue. If a put was partly sent when its source became unreadable, its rail has to reconnect, and the other traffic
+// on that rail is sent again. A message cannot fail in this way: if the node cannot read it, the session ends. So copy mapped data before
+// you send it as a []byte message.
+//
+// It is also the error if a range spans two joined buffers, and the sender was given a marshaled [Key] instead of the [Ref].
 var ErrFault = errors.New("the region's owner cannot access its memory (is a mapped file truncated or read-only?)")
 
 // Probe reports whether the sealed plan may be written. It reads both ends of each source, which finds a truncated mapping before the

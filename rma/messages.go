@@ -11,6 +11,8 @@ import (
 //
 // An operation runs to its end even if the actor stops or is restarted, or the sender is a future that times out. The Done for a stopped
 // actor is a dead letter, and a restarted one gets Orphaned instead. Only a get into a pool's buffer that has ended too is canceled.
+// Once the actor has stopped, the endpoint's Flush is the way to learn when an operation's slice may be reused. A pool reuses a buffer
+// only after the operations on it have ended. A Done is delivered even if the actor's mailbox is full.
 type (
 	// Put writes Data at Offset in the region of Key. Do not modify Data before Done.
 	Put struct {
