@@ -4,6 +4,7 @@ import (
 	"os"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,7 +15,8 @@ import (
 	"railyard/rail"
 )
 
-// Every numeric default in docs/reference/configuration.md is the value that a node started without that setting uses.
+// Every numeric default in docs/reference/configuration.md and in the doc comment of rail.HealthConfig is the value that a node started
+// without that setting uses.
 func TestDocumentedDefaults(t *testing.T) {
 	system := NewSystem()
 	defer system.Shutdown()
@@ -38,8 +40,14 @@ func TestDocumentedDefaults(t *testing.T) {
 	page, err := os.ReadFile("../docs/reference/configuration.md")
 	require.NoError(t, err)
 	rows := regexp.MustCompile("(?m)^\\| `(\\w+)` \\| (\\d[^|]*) \\|").FindAllStringSubmatch(string(page), -1)
-	require.GreaterOrEqual(t, len(rows), 20)
-	for _, row := range rows {
+	require.GreaterOrEqual(t, len(rows), 13)
+	inProse := regexp.MustCompile("`Health\\.(\\w+)` \\((\\d[^)]*)\\)").FindAllStringSubmatch(string(page), -1)
+	require.NotEmpty(t, inProse)
+	comment, err := os.ReadFile("../rail/health.go")
+	require.NoError(t, err)
+	health := regexp.MustCompile(`(?m)^//   - (\w+): (\d.*)$`).FindAllStringSubmatch(string(comment), -1)
+	require.Len(t, health, reflect.TypeFor[rail.HealthConfig]().NumField())
+	for _, row := range slices.Concat(rows, inProse, health) {
 		require.Equal(t, quantity(t, row[2]), effective[row[1]], "%s is documented as %s", row[1], row[2])
 	}
 }

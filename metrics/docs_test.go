@@ -40,18 +40,18 @@ func names(t *testing.T) []string {
 	return sorted
 }
 
-// The table of docs/reference/metrics.md names every metric, and no other.
+// docs/reference/metrics.md names every metric, and no other. Its table explains those that the alerts use.
 func TestTheManualNamesEveryMetric(t *testing.T) {
 	page, err := os.ReadFile("../docs/reference/metrics.md")
 	require.NoError(t, err)
-	_, table, ok := strings.Cut(string(page), "| metric | labels |")
+	require.ElementsMatch(t, names(t), every(string(page)))
+
+	_, table, ok := strings.Cut(string(page), "| metric | meaning |")
 	require.True(t, ok)
 	table, _, _ = strings.Cut(table, "\n\n")
-	var told []string
-	for _, m := range regexp.MustCompile("`(railyard_[a-z_]+)`").FindAllStringSubmatch(table, -1) {
-		told = append(told, m[1])
-	}
-	require.ElementsMatch(t, names(t), told)
+	alerts, err := os.ReadFile("../docs/alerts.yml")
+	require.NoError(t, err)
+	require.Subset(t, every(table), every(string(alerts)))
 }
 
 // every gives the metrics that a text names; histograms without their suffixes.

@@ -1,7 +1,23 @@
-# A protoactor cluster over rails, with the Kubernetes provider. Put your own image below; docs/guides/clusters.md shows its start-up code.
+# A protoactor cluster over rails, with the Kubernetes provider. Put your own image below. docs/guides/clusters.md has the rules.
 #
 #   kubectl create secret generic shop --from-literal=secret="$(openssl rand -hex 32)"
 #   kubectl apply -f kubernetes.yaml
+#
+# A member starts its node at the address of its pod:
+#
+#   node, err := actors.Start(system, actors.Config{
+#     Rails:  []rail.Binding{rail.TCP(os.Getenv("POD_IP") + ":7400")},
+#     Secret: []byte(os.Getenv("RAILYARD_SECRET")),
+#   })
+#
+# The provider stores a member's ID in a label of its pod, which a restarted container would inherit. So the member deletes that label
+# before it calls k8s.New and StartMember:
+#
+#   config, err := rest.InClusterConfig()
+#   pod, err := os.Hostname()
+#   reset := fmt.Appendf(nil, `{"metadata": {"labels": {%q: null, %q: null}}}`, k8s.LabelCluster, k8s.LabelMemberID)
+#   pods := kubernetes.NewForConfigOrDie(config).CoreV1().Pods(os.Getenv("POD_NAMESPACE"))
+#   _, err = pods.Patch(ctx, pod, types.MergePatchType, reset, meta.PatchOptions{})
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -32,13 +32,15 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func TestTheGuideShowsThisProgram(t *testing.T) {
+func TestTheGuideQuotesThisProgram(t *testing.T) {
 	source, err := os.ReadFile("main.go")
 	require.NoError(t, err)
 	guide, err := os.ReadFile("../../docs/guides/publishing.md")
 	require.NoError(t, err)
-	_, program, _ := strings.Cut(string(source), "package main\n")
-	require.True(t, strings.Contains(string(guide), "package main\n"+program+"```"))
+	_, quote, found := strings.Cut(string(guide), "```golang\n")
+	require.True(t, found)
+	quote, _, _ = strings.Cut(quote, "```")
+	require.Contains(t, string(source), quote)
 }
 
 // process is a server or a client. Its output and its log go to files.

@@ -116,12 +116,13 @@ func TestInstallAndFollowTheMigrationGuide(t *testing.T) {
 	for _, stage := range []string{"before", "after"} {
 		t.Run(stage, func(t *testing.T) {
 			r := newReader(t, "docs/start/migration.md")
-			source := r.blocks("go")[0]
+			source := newReader(t, "test/compat/testdata/remote/main.go").page
 			if stage == "after" {
 				source = patch(t, source, r.blocks("diff")[0])
 			}
 			r.save(source)
-			r.sh("go mod init app\n" + r.blocks("sh")[0])
+			install, _, _ := strings.Cut(newReader(t, "docs/start/install.md").blocks("sh")[0], "go get -tool")
+			r.sh("go mod init app\n" + install + "go build")
 			r.terminal("./app").expect("Press Enter")
 			require.Regexp(t, `"hello" +<nil>`, r.sh("./app hello"))
 			require.Equal(t, stage == "after", strings.Contains(r.sh("go list -deps"), "railyard/actors"))
@@ -132,7 +133,7 @@ func TestInstallAndFollowTheMigrationGuide(t *testing.T) {
 func TestInstallAndRunTheOtherPrograms(t *testing.T) {
 	r := newReader(t, "README.md")
 	install := "go mod init app\n" + r.blocks("sh")[0]
-	r.save(r.blocks("go")...)
+	r.save(readFile(t, current.dir, "examples/minimal/main.go"))
 	require.Contains(t, r.sh(install+"go run ."), "Hello, world!")
 
 	r = newReader(t, "docs/guides/testing.md")
@@ -166,13 +167,11 @@ var programWithOutput = regexp.MustCompile("(?m)^```go\n(// (\\w+\\.go)\n(?:(?:[
 
 // testedElsewhere is the number of Go files on each page that are not followed by their output, and that other tests run.
 var testedElsewhere = map[string]int{
-	"docs/start/tutorial.md":    3,
-	"docs/start/migration.md":   1,
-	"docs/guides/README.md":     1, // setup.go
-	"docs/guides/server.md":     1,
-	"docs/guides/publishing.md": 1, // examples/feed
-	"docs/guides/testing.md":    2,
-	"docs/guides/clusters.md":   2,
+	"docs/start/tutorial.md":  3,
+	"docs/guides/README.md":   1, // setup.go
+	"docs/guides/server.md":   1,
+	"docs/guides/testing.md":  2,
+	"docs/guides/clusters.md": 2,
 }
 
 // Every other Go file in the manual is run together with setup.go, and must print what its page shows.

@@ -68,7 +68,7 @@ type member struct {
 	terminated atomic.Bool
 }
 
-// join is the start-up code of docs/guides/clusters.md.
+// join is the start-up code of docs/deploy/kubernetes.yaml.
 func join() *member {
 	system := actors.NewSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
 		return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The reference tables list every setting and every event, and no others.
+// The reference tables list every setting, and no others. Events are described by their doc comments.
 
 // explained are the tables of the page: the heading of the first column, and where its names come from.
 var explained = []struct {
@@ -19,9 +19,6 @@ var explained = []struct {
 }{
 	{"docs/reference/configuration.md", "setting of actors.Config",
 		func(files []*source) []string { return fields(files, "actors/config.go", "Config") }},
-	{"docs/reference/configuration.md", "setting of rail.HealthConfig",
-		func(files []*source) []string { return fields(files, "rail/health.go", "HealthConfig") }},
-	{"docs/reference/events.md", "event", eventKinds},
 }
 
 // fields gives the exported fields of a struct.
@@ -104,4 +101,12 @@ func TestReferenceTablesAreComplete(t *testing.T) {
 		require.ElementsMatch(t, names, rows(text[e.page], e.heading), "%s: %s", e.page, e.heading)
 	}
 	require.Equal(t, []string{"A", "B"}, rows("x\n| event | y |\n|---|---|\n| `A`, `B` | `C` |\n\n| other |\n| `D` |\n", "event"))
+}
+
+func TestEveryEventIsDescribed(t *testing.T) {
+	kinds, text := eventKinds(tree(t)), string(pageAt(t, "rail/events.go").text)
+	require.NotEmpty(t, kinds)
+	for _, kind := range kinds {
+		require.True(t, strings.Contains(text, "\t// "+kind+" means that "), "%s has no doc comment", kind)
+	}
 }

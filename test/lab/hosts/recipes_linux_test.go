@@ -14,8 +14,8 @@ import (
 	"railyard/test/lab/trial"
 )
 
-// recipe is the cabling that a section of docs/operations/networks.md describes in words, and the NICs of host 1 that its test
-// traffic must use.
+// recipe is the cabling that a section of docs/operations/networks.md, or a script in docs/deploy, describes in words, and the NICs of
+// host 1 that its test traffic must use.
 type recipe struct {
 	hosts    int
 	wire     func(h []*host)
@@ -27,7 +27,7 @@ var recipes = map[string]recipe{
 		plug("eth0", h...)
 		plug("eth1", h...)
 	}, []string{"eth0", "eth1"}},
-	"A hypervisor with bridges": {2, func(h []*host) {
+	"hypervisor.sh": {2, func(h []*host) {
 		plug("eth0", h...)
 		plug("eth1", h...)
 		for _, one := range h {
@@ -40,7 +40,7 @@ var recipes = map[string]recipe{
 		}
 		plug("eth2", h...)
 	}, []string{"eth1"}},
-	"A routed host with its address on lo": {2, func(h []*host) {
+	"routed-host.sh": {2, func(h []*host) {
 		for _, nic := range []string{"eth0", "eth1"} {
 			router := newHost(h[0].t)
 			require.NoError(router.t, router.Sysctl("ipv4/ip_forward", "1"))
@@ -55,11 +55,28 @@ var recipes = map[string]recipe{
 	}, []string{"eth0", "eth1"}},
 }
 
-// scriptsUnder returns the shell scripts of a section.
+// scriptsIn returns a script of docs/deploy, and the commands that are indented in its comment.
+func scriptsIn(t *testing.T, file string) []string {
+	script, err := os.ReadFile(filepath.Join("../../../docs/deploy", file))
+	require.NoError(t, err)
+	var commands strings.Builder
+	for line := range strings.Lines(string(script)) {
+		if command, ok := strings.CutPrefix(line, "#   "); ok {
+			commands.WriteString(command)
+		}
+	}
+	require.NotZero(t, commands.Len(), file)
+	return []string{string(script), commands.String()}
+}
+
+// scriptsUnder returns the shell scripts of a section, or of a file.
 func scriptsUnder(t *testing.T, heading string) (list []string) {
+	if strings.HasSuffix(heading, ".sh") {
+		return scriptsIn(t, heading)
+	}
 	page, err := os.ReadFile("../../../docs/operations/networks.md")
 	require.NoError(t, err)
-	_, section, found := strings.Cut(strings.ReplaceAll(string(page), "`lo`\n", "lo\n"), "\n### "+heading+"\n")
+	_, section, found := strings.Cut(string(page), "\n### "+heading+"\n")
 	require.True(t, found, heading)
 	section, _, _ = strings.Cut(section, "\n##")
 	for _, match := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(section, -1) {
