@@ -185,6 +185,7 @@ func (a *inbox) Receive(c actor.Context) {
 
 // A put carries a message, which an actor at the target receives once every byte is in place.
 //
+// The notification is an ordinary message, so the buffer may have ended before the actor handles it. It therefore has the upload's ID.
 // A put that fails sends no notification. Its buffer expires, but its entry in uploads stays, so a real server also removes the entries
 // whose Buffer.Err is not nil.
 func ExampleNode_Put_notify() {

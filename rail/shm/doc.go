@@ -17,4 +17,5 @@
 // The handshake uses an abstract Unix socket. Each end then creates a ring in a memfd, seals it, and passes it to the other, which can map
 // it only for reading. So neither process can write to the other's memory: the receiver copies from the ring into its own regions, and
 // validates the peer's counters first. The socket remains, to wake an end that sleeps, and to show at once that the peer has exited.
+// During a large transfer, an end polls its ring for up to 200 µs before it sleeps.
 package shm
