@@ -124,7 +124,7 @@ func (p *pair) shutDownDuringACall(ctx context.Context) {
 	go func() { result <- errorOf(p.client.Ask(p.within(time.Hour), p.server.PID("board"), hello)) }()
 	time.Sleep(time.Second)
 	_ = p.server.Shutdown(ctx) // whether its goodbyes have left in time is a race
-	<-result
+	require.Error(p.t, <-result)
 	p.logs(p.serverLog.FilterMessageSnippet("Shutdown"), "count", "reason")
 }
 
