@@ -27,13 +27,14 @@ var (
 	descDegraded = describe("member_degraded", "1 if a member's copy is missing or lags, as known to this node.", "member")
 	descDisk     = describe("disk_failed", "1 if this node's disk hangs, returns errors or is much slower than the others.")
 	descDamaged  = describe("damaged_extents", "Extents of this node's copy with blocks that have not been repaired yet.")
+	descUnzeroed = describe("unzeroed_bytes", "Trimmed bytes for which this node's image file still has the old data.")
 )
 
 // Describe implements prometheus.Collector.
 func (volume) Describe(to chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		descPrimary, descWhole, descEpoch, descRecords, descInSync, descDiffers, descBehind, descFill,
-		descMembers, descDegraded, descDisk, descDamaged,
+		descMembers, descDegraded, descDisk, descDamaged, descUnzeroed,
 	} {
 		to <- d
 	}
@@ -54,6 +55,7 @@ func (v volume) Collect(to chan<- prometheus.Metric) {
 	say(descMembers, prometheus.GaugeValue, float64(len(s.Roster.Members)))
 	say(descDisk, prometheus.GaugeValue, yes[s.DiskFault != ""])
 	say(descDamaged, prometheus.GaugeValue, float64(s.Damaged))
+	say(descUnzeroed, prometheus.GaugeValue, float64(*s.Unzeroed))
 	for _, name := range s.Roster.Members {
 		say(descDegraded, prometheus.GaugeValue, yes[slices.Contains(s.Degraded, name)], string(name))
 	}

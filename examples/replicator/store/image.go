@@ -23,6 +23,8 @@ type image struct {
 	stripes [stripes]stripe
 	bad     *badBlocks
 	backlog backlog
+
+	unzeroed atomic.Int64 // bytes of stale blocks, and of pieces of zeroes
 }
 
 // stripe guards every sixty-fourth extent.
@@ -46,6 +48,14 @@ func (p piece) data() []byte {
 		return nil
 	}
 	return p.frame.data[p.from-p.frame.offset : p.to-p.frame.offset]
+}
+
+// zeroBytes returns the length of a piece of zeroes, and 0 for any other.
+func (p piece) zeroBytes() int64 {
+	if p.frame.zeroes() {
+		return p.to - p.from
+	}
+	return 0
 }
 
 func (m *image) stripe(e int64) *stripe { return &m.stripes[e%stripes] }
@@ -100,6 +110,7 @@ func (m *image) insert(f *frame) {
 			}
 			s.pieces[e] = append(s.pieces[e], p)
 			m.extents.edit(e).changed(f.sequence)
+			m.countUnzeroed(p.zeroBytes())
 		}
 	})
 }
@@ -130,7 +141,9 @@ func (m *image) retire(f *frame, touched func(e int64)) {
 				continue
 			}
 			x := m.extents.edit(e)
+			before := x.staleBytes() + p.zeroBytes()
 			x.record(p)
+			m.countUnzeroed(x.staleBytes() - before)
 			if x.stale != 0 && f.zeroes() {
 				m.backlog.add(e)
 			}

@@ -184,6 +184,7 @@ func (s *Store) loadEntry(e int64, b []byte) bool {
 	}
 	if x.stale != 0 {
 		s.image.backlog.add(e)
+		s.image.countUnzeroed(x.staleBytes())
 	}
 	if x != blank {
 		*s.image.extents.edit(e) = x

@@ -55,6 +55,10 @@ func (s *Store) zeroNext() {
 	}
 }
 
+// Unzeroed returns how many trimmed bytes the image has yet to zero. Until a trim has left the log, it may count more than it will need.
+// It never waits for the disk.
+func (s *Store) Unzeroed() int64 { return s.image.unzeroed.Load() }
+
 // checkPlain returns an error unless the image alone has the volume's contents. The applier must have ended.
 func (s *Store) checkPlain() error {
 	if _, found := s.image.firstStale(); found {

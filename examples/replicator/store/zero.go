@@ -40,6 +40,22 @@ func (b *backlog) add(e int64) {
 
 func (b *backlog) empty() bool { return len(b.pages)+len(b.later) == 0 }
 
+func (x *extent) staleBytes() int64 { return int64(bits.OnesCount16(x.stale)) * Block }
+
+// setStale replaces the stale blocks of an entry, whose stripe is locked.
+func (m *image) setStale(x *extent, blocks uint16) {
+	before := x.staleBytes()
+	x.stale = blocks
+	m.countUnzeroed(x.staleBytes() - before)
+}
+
+// countUnzeroed adds to image.unzeroed. Most writes add nothing, and need not contend for it.
+func (m *image) countUnzeroed(bytes int64) {
+	if bytes != 0 {
+		m.unzeroed.Add(bytes)
+	}
+}
+
 // inFile returns the index entry of an extent, without its pending pieces.
 func (m *image) inFile(e int64) extent {
 	s := m.stripe(e)
@@ -108,7 +124,7 @@ func (m *image) zeroStale(touched func(e int64)) error {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if x := m.extents.lookup(e); x != nil && x.stale != 0 {
-			x.stale &^= blockBits(from, int(to-from))
+			m.setStale(x, x.stale&^blockBits(from, int(to-from)))
 			touched(e)
 		}
 		return nil
@@ -172,7 +188,7 @@ func (m *image) markStale(e int64, blocks uint16, touched func(e int64)) (writte
 		return 0
 	}
 	x := m.extents.edit(e)
-	x.stale |= blocks & x.zero
+	m.setStale(x, x.stale|blocks&x.zero)
 	m.backlog.add(e)
 	touched(e)
 	return blocks &^ x.zero

@@ -153,6 +153,7 @@ func TestZeroingIsRepeatedAfterAFailedSync(t *testing.T) {
 			write(t, s, 0, content(Extent, 3))
 		}
 		time.Sleep(time.Minute)
+		assert.Zero(t, s.Unzeroed())
 		require.NoError(t, s.Close())
 		require.True(t, failed)
 		assert.True(t, isZero(d.files["image"].durable[Extent:]))
@@ -219,6 +220,7 @@ func TestZeroingWithoutRoomHoldsUpNothing(t *testing.T) {
 		time.Sleep(zeroPause)
 		synctest.Wait()
 		assert.True(t, bytes.Equal(want, d.files["image"].now), "it is done once there is room")
+		assert.Zero(t, s.Unzeroed())
 		require.NoError(t, s.Close())
 	})
 }
@@ -238,5 +240,34 @@ func TestStopAfterALongTrimIsBrief(t *testing.T) {
 		require.NoError(t, s.Close())
 		assert.True(t, isZero(d.files["image"].durable))
 		assert.Equal(t, 1, d.logged.FilterMessage("zeroing of trimmed blocks is complete").Len())
+	})
+}
+
+func TestUnzeroedCountsWhatTheImageStillHas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const pieces = 4 * mostPieces
+		s, d := scattered(t, pieces)
+		assert.Zero(t, s.Unzeroed())
+		d.full.Store(true)
+		trim(t, s, 0, s.Size())
+		assert.GreaterOrEqual(t, s.Unzeroed(), int64(pieces*Block), "it counts as soon as it is acknowledged")
+		trim(t, s, 0, s.Size())
+		time.Sleep(zeroPause / 2)
+		assert.EqualValues(t, pieces*Block, s.Unzeroed(), "each block that had data counts once")
+
+		write(t, s, 0, content(Block, 2))
+		write(t, s, 2*Block+sector, content(sector, 2))
+		time.Sleep(time.Second)
+		assert.EqualValues(t, (pieces-2)*Block, s.Unzeroed(), "a write replaces the old data")
+		require.ErrorIs(t, s.Close(), errStale)
+
+		s = open(t, s.cfg)
+		assert.EqualValues(t, (pieces-2)*Block, s.Unzeroed(), "a restart forgets none")
+		d.full.Store(false)
+		time.Sleep(time.Second + time.Second/2)
+		assert.EqualValues(t, (pieces-2-mostPieces)*Block, s.Unzeroed(), "it falls with each run")
+		time.Sleep(time.Minute)
+		assert.Zero(t, s.Unzeroed())
+		require.NoError(t, s.Close())
 	})
 }
