@@ -10,7 +10,7 @@
 //	frame.go   what an entry of the log looks like; super.go where the log begins, twice
 //	index.go   for each extent of 64 KiB the newest record in it, and the checksum of each block of 4 KiB
 //	table.go   the index in memory, for written extents only
-//	zero.go    how trims reach the image
+//	zero.go    how trims reach the image; btrfs_linux.go how they do without taking room on btrfs
 //	read.go    reads of the image; badblocks.go unreadable and repaired blocks
 //	retry.go   what happens after an I/O error
 //	edges.go   checksums of partly written blocks

@@ -12,7 +12,7 @@ import (
 type File interface {
 	io.ReaderAt
 	io.WriterAt
-	// Zero makes a range read as zeroes, and keeps its space.
+	// Zero makes a range read as zeroes, and keeps its space if the file system overwrites in place.
 	Zero(offset, length int64) error
 	// Sync makes everything that was written before durable.
 	Sync() error
