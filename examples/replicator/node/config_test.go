@@ -87,14 +87,18 @@ func TestClientTLS(t *testing.T) {
 		return path
 	}
 	cfg := Config{TLSCert: write("cert", "CERTIFICATE", der), TLSKey: write("key", "PRIVATE KEY", secret)}
-	got, err := cfg.clientTLS()
-	require.NoError(t, err)
+	forClient := func() *tls.Config {
+		server, err := cfg.clientTLS()
+		require.NoError(t, err)
+		got, err := server.GetConfigForClient(new(tls.ClientHelloInfo))
+		require.NoError(t, err)
+		return got
+	}
+	got := forClient()
 	assert.Equal(t, der, got.Certificates[0].Certificate[0])
 	assert.Equal(t, tls.NoClientCert, got.ClientAuth)
 	cfg.TLSClients = cfg.TLSCert
-	got, err = cfg.clientTLS()
-	require.NoError(t, err)
-	assert.Equal(t, tls.RequireAndVerifyClientCert, got.ClientAuth)
+	assert.Equal(t, tls.RequireAndVerifyClientCert, forClient().ClientAuth)
 	cfg.TLSClients = cfg.TLSKey
 	_, err = cfg.clientTLS()
 	require.Error(t, err, "a key is no authority")
