@@ -258,6 +258,33 @@ func TestRestoreFromBackup(t *testing.T) {
 	s.awaitImage(2, []byte("old"))
 }
 
+// A node that has run without its disk has acknowledged writes that the copy on that disk lacks.
+func TestDataDiskReturnsAfterAStartWithoutIt(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
+	testenv.ParallelUnlessRaced(t)
+	s := newSite(t)
+	for i := range 3 {
+		s.start(i, node.Config{Size: 1 << 20, New: true})
+	}
+	s.awaitSync()
+	s.run(0, 0, "import", s.file([]byte("old")))
+	s.stop(0)
+	disk := filepath.Join(s.dir, "unmounted")
+	require.NoError(t, os.Rename(s.data(0), disk))
+	s.start(0, node.Config{Size: 1 << 20})
+	s.awaitImage(0, []byte("old"))
+	s.awaitSync()
+	s.run(0, 0, "import", "--overwrite", s.file([]byte("new")))
+	s.awaitSync()
+
+	s.stop(0)
+	require.NoError(t, os.Rename(s.data(0), filepath.Join(s.dir, "stray")))
+	require.NoError(t, os.Rename(disk, s.data(0)))
+	s.start(0, node.Config{Size: 1 << 20, Restored: true})
+	s.awaitImage(0, []byte("new"))
+	s.awaitSync()
+}
+
 // TestUnitMatchesReadme checks that the sample settings use only paths that the systemd unit makes writable.
 func TestUnitMatchesReadme(t *testing.T) {
 	between := func(file, from, to string) string {
