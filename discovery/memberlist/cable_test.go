@@ -14,7 +14,8 @@ import (
 	"railyard/discovery/memberlist"
 )
 
-// Gossip loses its cable, and the rails do not. The keeper drops a peer only when that leaves, or its session ends.
+// Gossip loses its cable, and the rails do not. The keeper drops a peer only when that leaves, or stops responding over the
+// rails too.
 func TestKeeperKeepsAPeerThatOnlyGossipHasLost(t *testing.T) {
 	nodes, cable := actorstest.New(t, 3), new(partition)
 	var lists []*memberlist.Finder
@@ -45,6 +46,11 @@ func TestKeeperKeepsAPeerThatOnlyGossipHasLost(t *testing.T) {
 	cable.on.Store(true)
 	eachFinds(t, 1, lists[0])
 	require.Never(t, hasPeers(0), 200*time.Millisecond, time.Millisecond)
+
+	nodes.Partition(1)
+	require.Eventually(t, hasPeers(0), 10*time.Second, time.Millisecond, "long before the session ends")
+	nodes.Heal()
+	require.Eventually(t, hasPeers(1), patience, time.Millisecond)
 	require.NoError(t, nodes.Stop(1))
 	require.Eventually(t, hasPeers(0), patience, time.Millisecond)
 }

@@ -53,10 +53,11 @@ func (r *roster) remove(n *hashicorp.Node) {
 	defer r.mu.Unlock()
 	defer delete(r.present, n.Name)
 	if !r.present[n.Name].leaving {
-		r.lost = append(r.lost[max(0, len(r.lost)+1-maxLost):], member{gossip: n.Address(), lostAt: time.Now()})
+		r.lost = append(r.lost[max(0, len(r.lost)+1-maxLost):], member{gossip: n.Address(), node: string(n.Meta), lostAt: time.Now()})
 	}
 }
 
+// leaves takes a member's goodbye. The list may have reported the member's departure first.
 func (r *roster) leaves(gossip string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -64,9 +65,18 @@ func (r *roster) leaves(gossip string) {
 		if m.gossip == gossip {
 			m.leaving = true
 			r.present[name] = m
-			r.left = append(r.left[max(0, len(r.left)+1-maxLeft):], m.node)
+			r.noteLeft(m.node)
 		}
 	}
+	if i := slices.IndexFunc(r.lost, func(m member) bool { return m.gossip == gossip }); i >= 0 {
+		r.noteLeft(r.lost[i].node)
+		r.lost = slices.Delete(r.lost, i, i+1)
+	}
+}
+
+// noteLeft is called with the lock held.
+func (r *roster) noteLeft(node string) {
+	r.left = append(r.left[max(0, len(r.left)+1-maxLeft):], node)
 }
 
 func (r *roster) hasLeft(node string) bool {

@@ -1,19 +1,26 @@
-// Package connected lets a Keeper tell its Finder which of the found addresses still have a session.
+// Package connected lets a Keeper tell its Finder which of the addresses that it has found still have a session.
 //
 // Owner: it has no state.
 package connected
 
 import "context"
 
-type key struct{}
-
-// With returns a context for Find that carries the addresses.
-func With(ctx context.Context, addresses []string) context.Context {
-	return context.WithValue(ctx, key{}, addresses)
+// Peer is such an address.
+type Peer struct {
+	Address string
+	// Responds reports whether the peer answers over the rails before ctx ends.
+	Responds func(ctx context.Context) bool
 }
 
-// From returns the addresses that a context carries, if any.
-func From(ctx context.Context) []string {
-	addresses, _ := ctx.Value(key{}).([]string)
-	return addresses
+type key struct{}
+
+// With returns a context for Find that carries the peers.
+func With(ctx context.Context, peers []Peer) context.Context {
+	return context.WithValue(ctx, key{}, peers)
+}
+
+// From returns the peers that a context carries, if any.
+func From(ctx context.Context) []Peer {
+	peers, _ := ctx.Value(key{}).([]Peer)
+	return peers
 }
