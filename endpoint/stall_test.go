@@ -45,6 +45,26 @@ func TestStallCoversAnOutageOfAllRails(t *testing.T) {
 	}
 }
 
+func TestStallCoversAnOutageThatANewConnectionEnds(t *testing.T) {
+	virtually(t, func(t *testing.T) {
+		bd, put := warmBed(t)
+		bd.cables[0].BlackHole(bothWays)
+		repeat(100, 10*time.Millisecond, put)
+		bd.cables[1].BlackHole(bothWays)
+		time.AfterFunc(5*time.Second, bd.cables[0].Heal)
+		waited := make(chan time.Duration)
+		go func() { waited <- put() }()
+		for len(bd.a.events.of(rail.RailRejoined)) == 0 {
+			time.Sleep(time.Millisecond)
+		}
+		bd.cables[1].Heal()
+		pass(time.Second)
+		trusted := bd.a.events.of(rail.RailTrusted)
+		require.Len(t, trusted, 1)
+		require.InDelta(t, <-waited, trusted[0].Stall, float64(100*time.Millisecond))
+	})
+}
+
 func TestOutageWithoutTrafficHasNoStall(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		bd, _ := warmBed(t)

@@ -15,6 +15,7 @@ type suspicion struct {
 	allSilent   bool          // at some point since then, no lane at all was heard
 	graceEnd    time.Duration // 0 until there is a witness
 	baseline    progress      // what the suspect must exceed to survive the grace period
+	outage      time.Duration // of all lanes, if another one has ended it
 }
 
 // progress is a snapshot of the counters that grow while a connection works.
@@ -118,24 +119,6 @@ func (s *Session) Trust(now time.Duration, g *Generation) {
 		s.lanes.steer()
 		g.wake()
 	}
-}
-
-// Outage implements sessionapi.Session.
-func (v libraryView) Outage(now time.Duration) time.Duration {
-	t := &v.s.lanes
-	since := now
-	stranded := false // work that was sent just before the silence
-	for g := range t.live() {
-		if !g.suspicion.active {
-			return 0
-		}
-		since = min(since, g.suspicion.silentSince)
-		stranded = stranded || g.suspicion.baseline.inFlight > 0
-	}
-	if !stranded && v.s.activity.lastWork < since {
-		return 0
-	}
-	return now - since
 }
 
 // findWitnesses starts the grace period of each suspect for which a working lane has become a witness.
