@@ -45,7 +45,7 @@ func ExampleNode_Put_cancel() {
 	next := must(pool.Lease(ctx, 4096, rma.RemoteWrite)) // the same memory, with a new key
 	cable.Heal()
 	fmt.Println("the old Ref is revoked:", errors.Is(client.Put(ctx, ref, 0, []byte("again")), rma.ErrRevoked))
-	fmt.Println("the next user's bytes:", next.Bytes()[:4])
+	fmt.Printf("the next user's bytes: %d\n", next.Bytes()[:4])
 	// Output:
 	// the cancel was not confirmed: the put may still land
 	// the old Ref is revoked: true
