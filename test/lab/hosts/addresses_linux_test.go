@@ -220,7 +220,7 @@ func TestTunnelFollowsItsHostRoute(t *testing.T) {
 func TestStandbyAmongEqualCostNextHopsIsReported(t *testing.T) {
 	t.Parallel()
 	hosts := []*host{newHost(t), newHost(t)}
-	recipes["A routed host with its address on lo"].wire(hosts)
+	recipes["routed-host.sh"].wire(hosts)
 	for i, h := range hosts {
 		h.up(numbered("10.255.0.N/32", i+1), "lo")
 		h.up("", "eth0", "eth1")
