@@ -43,6 +43,13 @@ func (u *suspicion) lift() { *u = suspicion{} }
 // noteTotalSilence records that every lane is silent, which points to a paused peer and not to a failed path.
 func (u *suspicion) noteTotalSilence() { u.allSilent = u.active }
 
+// noteOutage records how long that silence has held up traffic.
+func (u *suspicion) noteOutage(waited time.Duration) {
+	if u.active {
+		u.outage = waited
+	}
+}
+
 // needsWitness reports whether the generation is suspect and its grace period has not begun.
 func (u *suspicion) needsWitness() bool { return u.active && u.graceEnd == 0 }
 
