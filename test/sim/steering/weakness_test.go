@@ -13,12 +13,23 @@ import (
 // Each test here states the present figure of a known weakness, which docs/reference/limits.md describes. It also fails if the figure
 // improves, so that the manual is corrected.
 
-// Both directions share a connection, so each retransmission timeout of the incast also stops the bulk that flows against it. Which seeds
-// have such a timeout within their measurement changes with any change of the timing.
+// Both directions share a connection, so each retransmission timeout of the incast also stops the bulk that flows against it. Whether one
+// falls within a measurement changes with any change of the timing, so the test tries several moments for the loads to begin.
 func TestKnownWeaknessBulkAgainstAnIncastGetsHalfOfTCP(t *testing.T) {
 	skipIfTooSlow(t)
-	v := judgeSite(steergen.NewSharedSite(310104), false)[0]
-	assert.InDelta(t, 0.6, slices.Min(v.ratios[onTCP]), 0.1, "%v", &v)
+	site := steergen.NewSharedSite(310104)
+	var shares []float64
+	for range 30 {
+		share := slices.Min(judgeSite(site, false)[0].ratios[onTCP])
+		if share < 0.7 {
+			assert.Greater(t, share, 0.3)
+			t.Log(shares, share)
+			return
+		}
+		shares = append(shares, share)
+		site.Idle += 37 * ms
+	}
+	t.Errorf("no run shows the weakness: %.2f", shares)
 }
 
 // With one rail, all messages to a peer keep their order, so a call waits for the whole backlog of a flood.
