@@ -8,6 +8,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
+	"google.golang.org/protobuf/proto"
 
 	"railyard/actors/internal/cache"
 	"railyard/internal/protoactor"
@@ -65,15 +66,24 @@ func (n *Node) noteEarlyActors() {
 	n.records.mistakes.early = early
 }
 
+// noteTopology checks the node's address, and keeps the topology so that a grain call can name an unknown kind.
+func (n *Node) noteTopology(topology proto.Message) {
+	n.clustering.SetTopology(topology)
+	if n.system.Address() != n.address {
+		n.records.mistakes.warn(
+			"a gRPC remote has replaced the node's address, so the cluster cannot work; configure it with actors.ClusterRemote",
+			zap.String("address", n.system.Address()))
+	}
+}
+
 // noteMistake subscribes to the actor system's events.
 func (n *Node) noteMistake(event any) {
 	m := &n.records.mistakes
 	dead, ok := event.(*actor.DeadLetterEvent)
 	switch {
 	case !ok:
-		if protoactor.IsTopology(event) && n.system.Address() != n.address {
-			m.warn("a gRPC remote has replaced the node's address, so the cluster cannot work; configure it with actors.ClusterRemote",
-				zap.String("address", n.system.Address()))
+		if protoactor.IsTopology(event) {
+			n.noteTopology(event.(proto.Message))
 		}
 	case dead.PID == nil:
 		m.warnOfMessage("a reply has no receiver: the message came from Send and not from a call, or Respond ran after Receive had "+

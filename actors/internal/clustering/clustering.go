@@ -9,6 +9,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
+	"google.golang.org/protobuf/proto"
 
 	"railyard/snapshot"
 )
@@ -27,7 +28,8 @@ type Hooks struct {
 	// Authorize applies Config.Authorize to a message of that type from the peer to MembersID.
 	Authorize func(peer, message string) error
 
-	status atomic.Pointer[snapshot.Cluster]
+	status   atomic.Pointer[snapshot.Cluster]
+	topology atomic.Pointer[proto.Message]
 }
 
 // Of returns the hooks of the system's node. Package actors sets it when it is initialized, since any exported way there would be public.
@@ -42,4 +44,15 @@ func (h *Hooks) Status() snapshot.Cluster {
 		return *s
 	}
 	return snapshot.Cluster{}
+}
+
+// SetTopology stores a *cluster.ClusterTopology that the cluster has published.
+func (h *Hooks) SetTopology(t proto.Message) { h.topology.Store(&t) }
+
+// Topology returns the last *cluster.ClusterTopology, or nil. Unlike the cluster's MemberList, it may be read during an update.
+func (h *Hooks) Topology() proto.Message {
+	if t := h.topology.Load(); t != nil {
+		return *t
+	}
+	return nil
 }
