@@ -1,7 +1,3 @@
-//go:build !race
-
-// Protoactor's cluster has data races of its own, in its topology and its block list.
-
 package grain_test
 
 import (
@@ -50,9 +46,8 @@ func (m *members) publish() {
 	}
 }
 
-func (m *members) dropLast() {
-	m.all, m.list = m.all[:len(m.all)-1], m.list[:len(m.list)-1]
-	m.publish()
+func (m *members) removeSecond() {
+	m.all[0].MemberList.UpdateClusterTopology(slices.Clone(m.list[:1]))
 }
 
 var errAsked = errors.New("as requested")
@@ -114,14 +109,10 @@ func TestAskFollowsAGrainOffADeadMember(t *testing.T) {
 		require.NoError(t, m.Stop(1))
 		time.Sleep(time.Second)
 		m.all[0].PidCache.Set(identity, "kind", pid)
-		answered := make(chan string)
-		go func() {
-			where, err := m.ask(t, identity, "where", 10*time.Second)
-			answered <- fmt.Sprint(where, " ", err)
-		}()
-		time.Sleep(2 * time.Second)
-		m.dropLast()
-		require.Equal(t, m.Node(0).Address()+" <nil>", <-answered)
+		time.AfterFunc(2*time.Second, m.removeSecond)
+		where, err := m.ask(t, identity, "where", 10*time.Second)
+		require.NoError(t, err)
+		require.Equal(t, m.Node(0).Address(), where)
 	})
 }
 

@@ -1,7 +1,3 @@
-//go:build !race
-
-// Protoactor's cluster has data races of its own, in its topology and its block list.
-
 package membership_test
 
 import (
