@@ -25,7 +25,7 @@ func TestPerfWithSecretAndTLS(t *testing.T) {
 		require.NoError(t, os.WriteFile(path, text, 0o600))
 		flags = append(flags, "--"+flag, path)
 	}
-	measure := append([]string{"perf", "put-lat", "--time", "20ms"}, flags...)
+	measure := append([]string{"perf", "put-lat", "--time", "500ms"}, flags...)
 	code, _, complaint := tool(t.Context(), measure...)
 	require.Equal(t, codeWell, code, complaint)
 
