@@ -107,3 +107,18 @@ func TestOneDeadLetterIsNoConsent(t *testing.T) {
 		require.ErrorContains(t, err, "node0-rail0:7400 has not answered whether it runs the grain")
 	})
 }
+
+// findsNothing is a lookup without members.
+type findsNothing struct{ cluster.IdentityLookup }
+
+func (findsNothing) Get(*cluster.ClusterIdentity) *actor.PID { return nil }
+
+func TestAskFailsInAClusterOnAnotherActorSystem(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		n := actorstest.New(t, 1).Node(0)
+		c := cluster.New(actor.NewActorSystem(), cluster.Configure("test", roster{}, findsNothing{}, actors.ClusterRemote(n.Node)))
+		c.IdentityLookup = c.Config.IdentityLookup
+		_, err := grain.Ask[[]byte](t.Context(), n.Node, c, "alice", "locator", []byte("where"))
+		require.ErrorContains(t, err, "the cluster's actor system has no node")
+	})
+}

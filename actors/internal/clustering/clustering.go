@@ -32,7 +32,8 @@ type Hooks struct {
 	topology atomic.Pointer[proto.Message]
 }
 
-// Of returns the hooks of the system's node. Package actors sets it when it is initialized, since any exported way there would be public.
+// Of returns the hooks of the system's node, or nil if it has none. Package actors sets it when it is initialized, since any exported
+// way there would be public.
 var Of func(system *actor.ActorSystem) *Hooks
 
 // SetStatus stores the state that the node's snapshots report.
