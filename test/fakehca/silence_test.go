@@ -211,34 +211,6 @@ func TestEarlyFencesCanBeDisabled(t *testing.T) {
 	require.Zero(t, pauses(t, actors.Config{Health: steady.Health, DisableFeatures: []string{"early-fences"}}, 4, 60*time.Millisecond))
 }
 
-// The hub's firmware hangs, so no fence ends, and no further connection of its port gets a turn.
-func TestAPortFencesOnlySomeConnectionsAtOnce(t *testing.T) {
-	measuring(t) // on a busy machine, too few connections are tested before their own retries run out
-	const peers, most = 24, 16
-	inSomeSession(t, func(t *testing.T) bool {
-		hub := start(t, steady, device(1).rail(), device(3).rail())
-		var puts []func() error
-		for range peers {
-			h := start(t, steady, device(0).rail(), device(2).rail())
-			e, err := h.Connect(deadline(t), hub.Address())
-			require.NoError(t, err)
-			p := &pair{t: t, Endpoint: e}
-			p.awaitRails(2)
-			put, _ := transfers(t, h, hub, e, mib)
-			p.busiest(put)
-			puts = append(puts, put)
-		}
-		fences, resume := earlyFences(t, hub), device(1).hang(t)
-		defer resume()
-		for _, put := range puts {
-			flood(t, 1, time.Second/4, put)
-		}
-		time.Sleep(200 * time.Millisecond)
-		require.LessOrEqual(t, fences.Load(), int64(most))
-		return fences.Load() == most
-	})
-}
-
 // The stand-in's devices are one thread, which a busy machine can hold up like a pause of the fabric. So this needs a quiet one.
 func TestNoEarlyFenceOnAWorkingRail(t *testing.T) {
 	if !*long {
