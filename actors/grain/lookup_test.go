@@ -122,3 +122,31 @@ func TestAskFailsInAClusterOnAnotherActorSystem(t *testing.T) {
 		require.ErrorContains(t, err, "the cluster's actor system has no node")
 	})
 }
+
+// answersOnce is a lookup that finds nothing, and then hangs until over is closed.
+type answersOnce struct {
+	cluster.IdentityLookup
+	asked *atomic.Bool
+	over  <-chan struct{}
+}
+
+func (l answersOnce) Get(*cluster.ClusterIdentity) *actor.PID {
+	if l.asked.Swap(true) {
+		<-l.over
+	}
+	return nil
+}
+
+func TestAskKeepsItsReasonIfTheDeadlineInterruptsASearch(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		n := actorstest.New(t, 1).Node(0)
+		lookup := answersOnce{asked: new(atomic.Bool), over: t.Context().Done()}
+		c := cluster.New(n.System, cluster.Configure("test", roster{}, lookup, actors.ClusterRemote(n.Node)))
+		c.IdentityLookup = lookup
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := grain.Ask[[]byte](ctx, n.Node, c, "alice", "locator", []byte("where"))
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorContains(t, err, "the cluster's provider has found no member")
+	})
+}
