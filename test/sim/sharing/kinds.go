@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -42,20 +43,50 @@ var (
 		{name: "slow decoding", computes: true, open: func(s *site, _ int) transfer { return openMessage(s, document(zeros[:64<<10])) }},
 	}, commonKinds...)
 
-	// All payloads come from zeros, and those of puts and gets go to scratch, which nobody reads.
-	zeros, scratch = make([]byte, bulkSize), make([]byte, bulkSize)
+	// All payloads come from zeros.
+	zeros = make([]byte, bulkSize)
 )
 
 func openPut(s *site, size int, options ...rma.Option) transfer {
-	region, err := s.target.Register(scratch[:size], rma.RemoteWrite)
-	require.NoError(s.t, err)
-	return func() error { return s.source.Put(s.ctx, s.target.Ref(region), 0, zeros[:size], options...) }
+	return withOwnDestinations(size, func(destination []byte) transfer {
+		region, err := s.target.Register(destination, rma.RemoteWrite)
+		if err != nil {
+			return func() error { return err }
+		}
+		return func() error { return s.source.Put(s.ctx, s.target.Ref(region), 0, zeros[:size], options...) }
+	})
 }
 
 func openGet(s *site, size int, options ...rma.Option) transfer {
 	region, err := s.source.Register(zeros[:size], rma.RemoteRead)
 	require.NoError(s.t, err)
-	return func() error { return s.target.Get(s.ctx, s.source.Ref(region), 0, scratch[:size], options...) }
+	return withOwnDestinations(size, func(destination []byte) transfer {
+		return func() error { return s.target.Get(s.ctx, s.source.Ref(region), 0, destination, options...) }
+	})
+}
+
+// withOwnDestinations returns a transfer whose concurrent calls write to different memory. Otherwise the rails' readers would race.
+func withOwnDestinations(size int, open func(destination []byte) transfer) transfer {
+	var mu sync.Mutex
+	var idle []transfer
+	take := func() transfer {
+		mu.Lock()
+		defer mu.Unlock()
+		if len(idle) == 0 {
+			return open(make([]byte, size))
+		}
+		once := idle[0]
+		idle = idle[1:]
+		return once
+	}
+	return func() error {
+		once := take()
+		err := once()
+		mu.Lock()
+		defer mu.Unlock()
+		idle = append(idle, once)
+		return err
+	}
 }
 
 func spawn(node *actorstest.Node, receive func(actor.Context)) *actor.PID {
@@ -130,9 +161,10 @@ func openStream(s *site, size int) transfer {
 		_, err := near.Write(zeros[:size])
 		return err
 	})
+	destination := make([]byte, size)
 	s.repeat(func() error {
 		defer arrived()
-		_, err := io.ReadFull(far, scratch[:size])
+		_, err := io.ReadFull(far, destination)
 		return err
 	}, 1)
 	return once
