@@ -117,7 +117,8 @@ func (s *site) expireDuringSession() {
 	s.returns(s.t, errorOf(client.Ask(s.untilLogged(client, "incompatible"), actor.NewPID(server.Address(), "store"), hello)))
 	s.lines[0] = regexp.MustCompile(`for \w+s`).ReplaceAllString(s.lines[0], "for TIME")
 	s.logs(client.log.FilterMessage("rail down"), "error")
-	s.lines[1] = strings.Replace(s.lines[1], "closed by", "reset by", 1) // if a heartbeat's write gets the reset, the reader sees the end
+	// The text depends on whether the reader or a heartbeat's write meets the reset first, and on which of them reports it.
+	s.lines[1] = strings.NewReplacer("closed by", "reset by", "broken pipe", "connection reset by peer").Replace(s.lines[1])
 }
 
 const loopback = "127.0.0.1"
