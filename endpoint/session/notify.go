@@ -144,6 +144,7 @@ type forgetQueue struct {
 	s           *Session
 	ids         []wire.OpID
 	deadline    time.Duration // when ids is sent at the latest; 0: no timer runs
+	setback     time.Duration // see setback.go
 	unconfirmed int
 }
 
@@ -163,7 +164,10 @@ func (q *forgetQueue) add(id wire.OpID) {
 func (q *forgetQueue) noteExtra() { q.unconfirmed++ }
 
 // ack records that the peer has forgotten n operations.
-func (q *forgetQueue) ack(n int) { q.unconfirmed -= n }
+func (q *forgetQueue) ack(n int) {
+	q.unconfirmed -= n
+	q.setback = 0
+}
 
 // requeue takes back the operations of a Forget that the peer did not apply.
 func (q *forgetQueue) requeue(ids []wire.OpID) { q.ids = append(q.ids, ids...) }

@@ -216,6 +216,7 @@ func (t *operations) dropFrame(o *Op) {
 
 // ackFrame accounts for an acknowledged frame, and ends the operation if that was its last. A get ends with its result instead.
 func (t *operations) ackFrame(o *Op) {
+	o.clearSetback()
 	t.dropFrame(o)
 	if o.state == opActive && o.Kind != Get && o.frames == 0 && !o.hasUnsent() {
 		t.finish(o, nil)
