@@ -556,3 +556,21 @@ func TestCautionDecays(t *testing.T) {
 	assert.Equal(t, Caution{1, 2*cautionPeriod + 3}, Caution{2, cautionPeriod + 3}.at(cautionPeriod+3))
 	assert.Zero(t, Caution{2, cautionPeriod}.at(time.Hour).level)
 }
+
+// The session stays overdue throughout, as beside a dead rail, and so asks for no check.
+func TestALateProbeDoesNotDelayTheTimeoutOfLaterData(t *testing.T) {
+	const resumed = 10 * time.Second
+	h := NewHealth(HealthConfig{}, time.Second)
+	v := Vitals{OnDemand: true, Overdue: time.Second, RTT: ms, Heard: time.Second, OldestPing: time.Second + ms, Probing: true}
+	a := h.Assess(resumed, v)
+	require.Equal(t, Healthy, a.Verdict, "this process was paused")
+
+	const cut = resumed + 10*ms // the probe is answered, and the data after it is not
+	v = Vitals{OnDemand: true, Overdue: time.Second, RTT: ms, Heard: cut, Answered: resumed, OldestPing: cut, InFlight: 1000}
+	now := resumed
+	for a.Verdict == Healthy {
+		now = a.Next
+		a = h.Assess(now, v)
+	}
+	assert.Equal(t, 120*ms, now-cut)
+}
