@@ -157,12 +157,12 @@ func TestSilenceIsFoundWithoutCredit(t *testing.T) {
 		device(2).set(t, "packet_us", 500)
 		time.Sleep(100 * time.Millisecond)
 		d.set(t, "unplugged", 1)
-		time.Sleep(150 * time.Millisecond)
-		found := fences.Load() > 0
+		// A rail is not late while the other one would need longer for its bytes, which at this pace is about 200 ms.
 		device(0).set(t, "packet_us", 0)
 		device(2).set(t, "packet_us", 0)
+		time.Sleep(150 * time.Millisecond)
 		stop()
-		return found
+		return fences.Load() > 0
 	})
 }
 
