@@ -38,9 +38,11 @@ func (g *Generation) setBack(it *item, total time.Duration) {
 	case it.op != nil:
 		it.op.ensureCold().setback = total
 	case it.forget != nil:
-		g.s.forgets.setback = total
+		g.s.forgets.setBack(total)
 	}
 }
+
+func (q *forgetQueue) setBack(total time.Duration) { q.setback = total }
 
 func (o *Op) setback() time.Duration {
 	if o.cold == nil {
