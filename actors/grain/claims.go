@@ -27,6 +27,7 @@ const maxViews = 16
 // Owner: the placement actor.
 type claims struct {
 	self    string // this member's address
+	quorum  int    // 0 if the provider has none
 	current *ownView
 	// settled starts with the last view that all its members have confirmed, and has those since. It is nil if that is too long ago.
 	settled []*view
@@ -71,16 +72,23 @@ func (c *claims) note(a *answer) {
 }
 
 func (c *claims) settle() {
-	if len(c.open) == 0 {
+	if len(c.open) == 0 && c.holdsQuorum() {
 		c.settled = []*view{c.current.view}
 	}
 }
+
+// holdsQuorum reports whether the view has enough members that one of them knows of any other that runs grains. When members leave, this
+// one's lease outlasts that.
+func (c *claims) holdsQuorum() bool { return len(c.current.members) >= c.quorum }
 
 // obstacle returns why another member may be running a grain that is this member's in the current view, or nil if none can be.
 func (c *claims) obstacle(id *cluster.ClusterIdentity) error {
 	foreign := func(v *view) bool { return v.owner(id) != c.self }
 	if c.settled != nil && !slices.ContainsFunc(c.settled, foreign) {
 		return nil
+	}
+	if !c.holdsQuorum() {
+		return fmt.Errorf("only %d of the %d members for a quorum are left", len(c.current.members), c.quorum)
 	}
 	for member, claim := range c.open {
 		switch {

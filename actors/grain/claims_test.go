@@ -47,6 +47,22 @@ func TestMemberThatCannotBeAskedHoldsUpAStart(t *testing.T) {
 	require.ErrorContains(t, c.obstacle(grainOf([]string{"anna"}, theirs)), "bert:1 takes cleo:1 for a member")
 }
 
+// Only bert knows cleo, which is cut off and still has its lease.
+func TestNoGrainMovesToAViewWithoutAQuorum(t *testing.T) {
+	c := claims{self: "anna:1", quorum: 2}
+	both, alone, theirs := viewOf(t, "anna", "bert"), viewOf(t, "anna"), viewOf(t, "anna", "bert", "cleo")
+	c.change(both)
+	c.note(&answer{asked: both, member: "bert:1", claim: decodeClaim(encodeClaim(theirs.view))})
+	c.change(alone)
+	require.ErrorContains(t, c.obstacle(grainOf([]string{"cleo"}, theirs)), "only 1 of the 2 members for a quorum")
+
+	c.change(both)
+	c.note(&answer{asked: both, member: "bert:1"})
+	c.change(alone)
+	require.NoError(t, c.obstacle(grainOf([]string{"anna"}, both)), "it has not moved since all confirmed a view")
+	require.Error(t, c.obstacle(grainOf([]string{"bert"}, both)))
+}
+
 func TestGrainThatWasAwayMeanwhileNeedsAnswers(t *testing.T) {
 	c, two, three := claims{self: "anna:1"}, viewOf(t, "anna", "bert"), viewOf(t, "anna", "bert", "cleo")
 	stays, moves := grainOf([]string{"anna", "anna"}, two, three), grainOf([]string{"anna", "cleo"}, two, three)

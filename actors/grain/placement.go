@@ -57,6 +57,7 @@ func newPlacement(l *lookup, first *ownView) *placement {
 func (p *placement) receive(c actor.Context) {
 	switch m := c.Message().(type) {
 	case *ownView:
+		p.claims.quorum = p.hooks.Status().Quorum
 		p.claims.change(m)
 		p.release(func(id *cluster.ClusterIdentity) bool { return m.owner(id) != p.node.Address() })
 		for member := range p.claims.open {
