@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"math"
+	"math/bits"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -94,10 +95,20 @@ func (m mix) check(t *testing.T) (measured, problem string) {
 		problem = "a transfer takes more than twice as long as in one queue"
 	case m.ordered && slowdown > maxOrderedSlowdown:
 		problem = "a message shares the rails with later ones that must wait for it"
-	case probe > longQueue:
+	case probe > m.probeShare()+longQueue:
 		problem = "a small transfer waits behind the mix"
 	}
 	return measured, problem
+}
+
+// probeShare returns how long the probe needs at the least share that it is promised: the oldest transfer has half of its rail, and each
+// power of two in size has an equal part of the rest. As in a pair, the wait behind the data in flight comes on top.
+func (m mix) probeShare() time.Duration {
+	sizes := make(map[int]bool)
+	for _, x := range m.transfers {
+		sizes[bits.Len(uint(x.size))] = true
+	}
+	return seconds(float64(2*len(sizes)*m.probeSize*m.links.rails) / totalRate)
 }
 
 // run returns when each transfer has finished, and the longest time that the probe took.
