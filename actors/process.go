@@ -171,6 +171,9 @@ func (p *process) sendWithin(ctx context.Context, l letter) error {
 	}
 	o.Receipt, o.Patient = p.peer.node.requests.sending(l.sender, p), true
 	defer p.settled(true)
+	if err := p.peer.checkAvailable(ctx, o); err != nil {
+		return err
+	}
 	return p.sendAcrossRestart(ctx, o)
 }
 

@@ -1,6 +1,7 @@
 package actors_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	connecting "railyard/actors/internal/connect"
 	"railyard/rma"
 )
 
@@ -72,6 +74,26 @@ func TestRemovingAMemberEndsTheWaitForAConnection(t *testing.T) {
 		remove()
 		<-told
 		require.Zero(t, time.Since(began))
+	})
+}
+
+// A FailFast call checks briefly whether a silent peer has exited. In the route's backlog, it could not be taken back.
+func TestACallWhoseSessionEndsDuringItsCheckHasNotRun(t *testing.T) {
+	onCluster(t, 2, longOutage, func(t *testing.T, c *actorstest.Cluster) {
+		remove, grain := removal(c), serving(c.Node(1), func(actor.Context, []byte) {})
+		watching(c.Node(0), grain)
+		time.Sleep(5 * time.Second)
+		c.Partition(1)
+		time.Sleep(10 * time.Second)
+		time.AfterFunc(time.Millisecond, remove)
+		const limit = time.Second
+		ctx, cancel := context.WithTimeout(connecting.WithLimit(actors.FailFast(t.Context()), limit), 10*limit)
+		defer cancel()
+		began := time.Now()
+		_, err := c.Node(0).Ask(ctx, grain, []byte{1})
+		require.NotErrorIs(t, err, rma.ErrOutcomeUnknown)
+		require.ErrorIs(t, err, rma.ErrNoRoute)
+		require.Less(t, time.Since(began), 2*limit, "grain.Ask relies on this limit to look the grain up again")
 	})
 }
 

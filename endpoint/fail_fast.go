@@ -47,7 +47,8 @@ func (e *Endpoint) checkStart(ctx context.Context) error {
 	return nil
 }
 
-// checkExit returns an error if the peer is silent and refuses or declines connections, or ctx ends during that brief check.
+// checkExit returns an error if the peer is silent and refuses or declines connections, or ctx ends during that brief check. If the session
+// ends meanwhile, it returns once no route leads to it any more.
 func (e *Endpoint) checkExit(ctx context.Context) error {
 	if !e.silent() {
 		return nil
@@ -55,7 +56,9 @@ func (e *Endpoint) checkExit(ctx context.Context) error {
 	e.wantRefusalChecks()
 	until := e.m.now() + exitInterval
 	var exited error
+	wasOpen := false
 	err := e.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) {
+		wasOpen = true
 		state := e.peerState().State
 		switch {
 		case now < e.deadline(presence.FailFast):
@@ -66,5 +69,11 @@ func (e *Endpoint) checkExit(ctx context.Context) error {
 		}
 		return state != presence.Silent || now >= until, until
 	})
+	if e.hasEnded() && wasOpen { // a check that began after the end may be part of its announcement, and must not wait for that
+		select {
+		case <-e.Done():
+		case <-ctx.Done():
+		}
+	}
 	return cmp.Or(err, exited)
 }
