@@ -33,7 +33,7 @@ func isHousekeeping(typeName string) bool {
 	switch typeName {
 	case watchType, "actor.Unwatch", outbound.TerminatedType, "actor.DeadLetterResponse", "remote.ActorPidRequest",
 		"remote.ActorPidResponse", "cluster.GossipRequest", "cluster.GossipResponse", "cluster.ActivationTerminating",
-		"cluster.ActivationTerminated":
+		"cluster.ActivationTerminated", "railyard.cluster.Packet", "railyard.cluster.Signal", "railyard.cluster.Claim":
 		return true
 	}
 	return false

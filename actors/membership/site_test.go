@@ -42,6 +42,7 @@ type site struct {
 	t        *testing.T
 	change   func(i int, s *settings)
 	clusters [3]*cluster.Cluster
+	clients  [3]bool
 	logs     [3]*observer.ObservedLogs
 	running  [3]atomic.Int64 // grains
 	output   output
@@ -111,6 +112,7 @@ func (s *site) join(n *actorstest.Node) {
 	c := cluster.New(n.System, cluster.Configure(set.name, provider, grain.Lookup(n.Node), actors.ClusterRemote(n.Node),
 		cluster.WithKinds(kinds...)))
 	s.clusters[n.Index] = c
+	s.clients[n.Index] = set.client
 	if set.client {
 		c.StartClient()
 	} else {

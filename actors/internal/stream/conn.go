@@ -36,6 +36,8 @@ type stream struct {
 	local     streamAddr
 	remote    streamAddr
 	maxWindow uint64
+	// expendable is set if the service is Config.Expendable.
+	expendable bool
 
 	readBy, writeBy deadline
 	// reading and writing serialize concurrent calls of Read and of Write.
@@ -66,7 +68,7 @@ var _ net.Conn = (*stream)(nil)
 // newStream returns a stream that has no id yet. It has no window either, if that is resizable; see openWindow.
 func newStream(t *Table, e *endpoint.Endpoint, service string) *stream {
 	s := &stream{table: t, e: e, peer: hostapi.Of(e), maxWindow: t.cfg.Window, readBy: newDeadline(), writeBy: newDeadline(),
-		typ: outbound.NewName(streamType)}
+		typ: outbound.NewName(streamType), expendable: service == t.cfg.Expendable}
 	s.in = receiver{early: make(map[uint64]piece), fin: -1}
 	s.share = allowance{holder: inbound.Stream{Service: service, Peer: e.Address()}, resizable: s.peer.Has(feature.Budget)}
 	if !s.share.resizable {
@@ -143,7 +145,7 @@ const (
 // finFrame returns the frame that ends the write side. Called with mu held.
 func (s *stream) finFrame(by closer) *frame {
 	f := &frame{kind: frameFin, pos: s.out.pos}
-	if by == byApplication && s.out.pos > 0 && s.out.over == nil {
+	if by == byApplication && s.out.pos > 0 && s.out.over == nil && !s.expendable {
 		f.n = finPending
 	}
 	return f

@@ -27,7 +27,7 @@ const (
 	frameAccepted
 	// frameRefused: there will be no stream; n says why, and pos may be refusedForNow.
 	frameRefused
-	// frameData: body follows at pos.
+	// frameData: body follows at pos. n may be dataExpendable.
 	frameData
 	// frameLanded: n bytes for pos are in the ring at id.
 	frameLanded
@@ -71,6 +71,9 @@ const refusedForNow = 1
 // finPending marks the end of a stream that the application has written to and closed while the other end was reading. Only the sender
 // looks at it; see IsPending.
 const finPending = 1
+
+// dataExpendable marks the bytes of a stream of Config.Expendable. Only the sender looks at it; see IsPending.
+const dataExpendable = 1
 
 // streamVersion is the version of the frame format.
 const streamVersion = 1
@@ -117,7 +120,7 @@ func parseFrame(b []byte) (frame, error) {
 // IsPending reports whether Shutdown waits for an encoded frame: it has bytes that the application has written, or their end.
 func IsPending(encoded []byte) bool {
 	f, err := parseFrame(encoded)
-	return err == nil && (f.kind == frameData || f.kind == frameFin && f.n == finPending)
+	return err == nil && (f.kind == frameData && f.n != dataExpendable || f.kind == frameFin && f.n == finPending)
 }
 
 // maxData is the longest body of a data frame.

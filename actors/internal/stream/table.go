@@ -73,6 +73,8 @@ type Config struct {
 	MaxStreams int
 	DialWait   time.Duration
 	Phase      *shutdown.State
+	// Expendable is a service whose streams are not the application's, so that Shutdown does not wait for their bytes.
+	Expendable string
 	// TLS means that rails may be encrypted.
 	TLS bool
 	// SpliceUnderSeccomp is that of actors.Config.

@@ -109,7 +109,11 @@ func (s *stream) writePiece(b []byte, small bool) (int, error) {
 	if bulk {
 		s.turn.charge(&s.place, n)
 	}
-	if err := s.send(&frame{kind: frameData, pos: pos, body: b[:n], urgent: small || n >= bulkFrom && !s.saturated()}); err != nil {
+	data := frame{kind: frameData, pos: pos, body: b[:n], urgent: small || n >= bulkFrom && !s.saturated()}
+	if s.expendable {
+		data.n = dataExpendable
+	}
+	if err := s.send(&data); err != nil {
 		s.abort(err)
 		return 0, err
 	}
