@@ -6,7 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/discovery"
 )
 
 // The members' own traffic is not the application's, so a stop neither waits for it nor reports its loss.
@@ -44,4 +47,22 @@ func (s *site) stop(node int) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	return s.Node(node).Shutdown(ctx)
+}
+
+// A member says goodbye to those that it knows, but a newcomer may have heard of it from a third.
+func TestANewcomerLearnsThatAMemberHasLeft(t *testing.T) {
+	const leaver, newcomer = 1, 2
+	for delay := time.Duration(0); delay < 200*time.Millisecond; delay += 40 * time.Millisecond {
+		t.Run(delay.String(), func(t *testing.T) {
+			onSite(t, func(_ int, s *settings) { s.Seeds = discovery.Static("node0-rail0:7400") }, func(s *site) {
+				require.NoError(s.t, s.stop(newcomer))
+				require.NoError(s.t, s.Stop(newcomer))
+				time.Sleep(10 * time.Second)
+				time.AfterFunc(delay, func() { assert.NoError(s.t, s.stop(leaver)) })
+				s.Restart(newcomer)
+				time.Sleep(15 * time.Second)
+				require.Zero(s.t, s.Node(newcomer).Snapshot().Cluster.Failed)
+			})
+		})
+	}
 }

@@ -99,7 +99,11 @@ func (t *transport) accept() {
 // send delivers a message or drops it, like a datagram. It connects first, so that the message does not wait for an absent node's next
 // process.
 func (t *transport) send(address string, message proto.Message) {
-	ctx, cancel := context.WithTimeout(actors.FailFast(t.ctx), t.patience)
+	t.sendWithin(t.ctx, address, message)
+}
+
+func (t *transport) sendWithin(ctx context.Context, address string, message proto.Message) {
+	ctx, cancel := context.WithTimeout(actors.FailFast(ctx), t.patience)
 	defer cancel()
 	if _, err := t.node.Connect(ctx, address); err == nil {
 		_ = t.node.Send(ctx, actor.NewPID(address, clustering.MembersID), message)
