@@ -18,7 +18,7 @@ func TestStopIgnoresATroubledPeer(t *testing.T) {
 	troubles := map[string]func(*site){
 		"silent":  func(s *site) { s.Partition(troubled) },
 		"killed":  func(s *site) { s.Kill(troubled) },
-		"leaving": func(s *site) { go s.stop(troubled) },
+		"leaving": func(s *site) { go func() { assert.NoError(s.t, s.stop(troubled)) }() },
 	}
 	for name, trouble := range troubles {
 		for client := range 3 { // node 0 is always a member
