@@ -3,6 +3,7 @@ package membership
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
@@ -71,7 +72,14 @@ func (s *seeker) exchange(address string) {
 	}
 }
 
+// join exchanges lists with a node. Its error leaves out the placeholder, which would mean nothing to an operator.
 func (s *seeker) join(address string) error {
 	_, err := s.list.Join([]string{address + "/" + placeholder})
+	if err == nil {
+		return nil
+	}
+	if _, reason, found := strings.Cut(err.Error(), placeholder+": "); found { // memberlist keeps only the text of the cause
+		return errors.New(reason)
+	}
 	return err
 }
