@@ -31,7 +31,7 @@ func TestStopIgnoresATroubledPeer(t *testing.T) {
 						began := time.Now()
 						require.NoError(s.t, s.stop(stopped))
 						require.Less(s.t, time.Since(began), 4*time.Second)
-						time.Sleep(5 * time.Second)
+						time.Sleep(5 * time.Second) // a leaving peer finishes its own stop
 					})
 				})
 			}
@@ -57,11 +57,12 @@ func TestANewcomerLearnsThatAMemberHasLeft(t *testing.T) {
 			onSite(t, func(_ int, s *settings) { s.Seeds = discovery.Static("node0-rail0:7400") }, func(s *site) {
 				require.NoError(s.t, s.stop(newcomer))
 				require.NoError(s.t, s.Stop(newcomer))
-				time.Sleep(10 * time.Second)
+				time.Sleep(10 * time.Second) // the others forget its first process
 				time.AfterFunc(delay, func() { assert.NoError(s.t, s.stop(leaver)) })
 				s.Restart(newcomer)
-				time.Sleep(15 * time.Second)
+				time.Sleep(15 * time.Second) // longer than the removal of a crashed member takes
 				require.Zero(s.t, s.Node(newcomer).Snapshot().Cluster.Failed)
+				require.Equal(s.t, 2, s.homes(newcomer, "cart"))
 			})
 		})
 	}
