@@ -12,6 +12,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	connecting "railyard/actors/internal/connect"
+	"railyard/internal/hostapi"
 	"railyard/rma"
 )
 
@@ -94,6 +95,33 @@ func TestACallWhoseSessionEndsDuringItsCheckHasNotRun(t *testing.T) {
 		require.NotErrorIs(t, err, rma.ErrOutcomeUnknown)
 		require.ErrorIs(t, err, rma.ErrNoRoute)
 		require.Less(t, time.Since(began), 2*limit, "grain.Ask relies on this limit to look the grain up again")
+	})
+}
+
+// The end of a session is announced in the goroutine that runs the subscriber, so a check that waited for it would wait for itself.
+func TestASubscriberMayUseASessionThatIsEnding(t *testing.T) {
+	onCluster(t, 2, longOutage, func(t *testing.T, c *actorstest.Cluster) {
+		remove, grain := removal(c), serving(c.Node(1), func(actor.Context, []byte) {})
+		watching(c.Node(0), grain)
+		time.Sleep(5 * time.Second)
+		e, err := c.Node(0).Connect(t.Context(), grain.Address)
+		require.NoError(t, err)
+		c.Partition(1)
+		require.NoError(t, c.Node(0).Send(t.Context(), grain, []byte{1}))
+		time.Sleep(10 * time.Second)
+		waited := make(chan time.Duration, 1)
+		c.Node(0).System.EventStream.Subscribe(func(event any) {
+			if _, lost := event.(*actor.DeadLetterEvent); !lost || len(waited) > 0 {
+				return
+			}
+			ctx, cancel := context.WithTimeout(actors.FailFast(t.Context()), 10*time.Second)
+			defer cancel()
+			began := time.Now()
+			_ = hostapi.Of(e).CheckAvailable(ctx, hostapi.NeedsProcess) // only its time matters
+			waited <- time.Since(began)
+		})
+		remove()
+		require.Zero(t, <-waited)
 	})
 }
 

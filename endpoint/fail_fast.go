@@ -50,15 +50,13 @@ func (e *Endpoint) checkStart(ctx context.Context) error {
 // checkExit returns an error if the peer is silent and refuses or declines connections, or ctx ends during that brief check. If the session
 // ends meanwhile, it returns once no route leads to it any more.
 func (e *Endpoint) checkExit(ctx context.Context) error {
-	if !e.silent() {
+	if !e.silent() { // also after the end, so a subscriber never waits for the announcement that has called it
 		return nil
 	}
 	e.wantRefusalChecks()
 	until := e.m.now() + exitInterval
 	var exited error
-	wasOpen := false
 	err := e.waitUntil(ctx, func(now time.Duration) (bool, time.Duration) {
-		wasOpen = true
 		state := e.peerState().State
 		switch {
 		case now < e.deadline(presence.FailFast):
@@ -69,7 +67,7 @@ func (e *Endpoint) checkExit(ctx context.Context) error {
 		}
 		return state != presence.Silent || now >= until, until
 	})
-	if e.hasEnded() && wasOpen { // a check that began after the end may be part of its announcement, and must not wait for that
+	if e.hasEnded() {
 		select {
 		case <-e.Done():
 		case <-ctx.Done():
