@@ -18,12 +18,7 @@ type intention struct {
 }
 
 // intended lists the differences from the last release that do not fail the table.
-var intended = []intention{
-	{cells: "dispatcher/restarted/runs-on", figure: judge.Failed, release: "v0.9.0",
-		reason: "principle 6: jobs for a spawned worker are reported; v0.9.0 passed them to the next process, which dropped them silently"},
-	{cells: "import/killed/.*", figure: judge.Failed, release: "v0.9.0",
-		reason: "principle 5: a document is confirmed only once it is decoded, so a sender that dies has more unconfirmed ones"},
-}
+var intended []intention
 
 func (i intention) excuses(c program.Cell, figure judge.Figure, release string) bool {
 	c.Past = program.NoPast
