@@ -1,6 +1,7 @@
 package incidents
 
 import (
+	"runtime/debug"
 	"strings"
 	"time"
 	"unicode"
@@ -10,14 +11,37 @@ import (
 
 // panicKind identifies the panics that share a line. Values that differ only in their digits, such as an index, are of one kind.
 type panicKind struct {
-	actor, value string
+	lines       *panicLines
+	name, value string
 }
+
+// panicLines has the messages for the panics of one source, and the key of its name.
+type panicLines struct{ key, first, repeated string }
+
+var (
+	ofActor    = &panicLines{"actor", "actor panicked", "actor has panicked repeatedly"}
+	ofCallback = &panicLines{"callback", "callback panicked", "callback has panicked repeatedly"}
+	ofLibrary  = &panicLines{"callback", "internal panic during a callback", "repeated internal panics during a callback"}
+)
 
 // Panicked counts an actor's panic. The first of its kind is logged at once, and so is the first with a stack. The others are in the next
 // summary, so that one bug does not hide another. stack may be nil.
 func (l *Log) Panicked(actor string, value any, stack func() []byte) {
+	l.countPanic(ofActor, actor, value, stack)
+}
+
+// CallbackPanicked is Panicked for a callback. Call it while the panic is being recovered. internal means that Railyard's code raised it.
+func (l *Log) CallbackPanicked(name string, internal bool, value any) {
+	lines := ofCallback
+	if internal {
+		lines = ofLibrary
+	}
+	l.countPanic(lines, name, value, debug.Stack)
+}
+
+func (l *Log) countPanic(lines *panicLines, name string, value any, stack func() []byte) {
 	text := describe(value)
-	kind := panicKind{actor, strings.Join(strings.FieldsFunc(text, unicode.IsDigit), "")}
+	kind := panicKind{lines, name, strings.Join(strings.FieldsFunc(text, unicode.IsDigit), "")}
 	l.mu.Lock()
 	l.panicked++
 	e := l.panics.add(l.fold(kind), l.panicked, time.Now())
@@ -29,11 +53,11 @@ func (l *Log) Panicked(actor string, value any, stack func() []byte) {
 	if !due {
 		return
 	}
-	fields := []zap.Field{zap.String("actor", actor), zap.String("panic", text)}
+	fields := []zap.Field{zap.String(lines.key, name), zap.String("panic", text)}
 	if stack != nil {
 		fields = append(fields, zap.ByteString("stack", stack()))
 	}
-	l.log.Error("actor panicked", fields...)
+	l.log.Error(lines.first, fields...)
 }
 
 // maxNamed is how many actors with the same panic are counted apart.
@@ -44,12 +68,12 @@ const maxNamed = 4
 func (l *Log) fold(kind panicKind) panicKind {
 	same := 0
 	for other, e := range l.panics {
-		if other.value == kind.value && time.Since(e.last) < kept {
+		if other.lines == kind.lines && other.value == kind.value && time.Since(e.last) < kept {
 			same++
 		}
 	}
 	if same >= maxNamed && l.panics[kind] == nil {
-		kind.actor = "(others)"
+		kind.name = "(others)"
 	}
 	return kind
 }

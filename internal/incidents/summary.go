@@ -43,8 +43,8 @@ func (l *Log) summarize() {
 		l.log.Warn("messages lost since the node started, for all actors", zap.Uint64("count", total))
 	}
 	for _, r := range panics {
-		l.log.Error("actor has panicked repeatedly",
-			zap.String("actor", r.key.actor), zap.String("panic", r.text), zap.Uint64("count", r.count))
+		l.log.Error(r.key.lines.repeated,
+			zap.String(r.key.lines.key, r.key.name), zap.String("panic", r.text), zap.Uint64("count", r.count))
 	}
 }
 

@@ -27,6 +27,9 @@ type contextLayout struct {
 	receiver   field[actor.ReceiverFunc]
 	decorator  field[actor.ContextDecoratorFunc]
 	dispatcher field[actor.Dispatcher]
+	onInit     field[[]func(actor.Context)]
+	spawner    field[actor.SpawnFunc]
+	spawning   field[actor.SpawnFunc]
 
 	continuation reflect.Type
 	continues    field[func()]
@@ -44,6 +47,9 @@ func findContext(is, continuation reflect.Type, f *finder) contextLayout {
 	l.receiver.find(props, "receiverMiddlewareChain", f)
 	l.decorator.find(props, "contextDecoratorChain", f)
 	l.dispatcher.find(props, "dispatcher", f)
+	l.onInit.find(props, "onInit", f)
+	l.spawner.find(props, "spawner", f)
+	l.spawning.find(props, "spawnMiddlewareChain", f)
 	l.extrasType = l.extras.find(is, "extras", f)
 	l.decorated.find(l.extrasType, "context", f)
 	l.continues.find(continuation, "f", f)

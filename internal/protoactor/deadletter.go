@@ -2,6 +2,7 @@ package protoactor
 
 import (
 	"reflect"
+	"slices"
 	"unsafe"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -12,6 +13,7 @@ import (
 type streamLayout struct {
 	subscriptions field[[]*eventstream.Subscription]
 	handler       field[eventstream.Handler]
+	predicate     field[eventstream.Predicate]
 }
 
 var stream = findStream(new(finder))
@@ -19,7 +21,22 @@ var stream = findStream(new(finder))
 func findStream(f *finder) (l streamLayout) {
 	l.subscriptions.find(reflect.TypeFor[*eventstream.EventStream](), "subscriptions", f)
 	l.handler.find(reflect.TypeFor[*eventstream.Subscription](), "handler", f)
+	l.predicate.find(reflect.TypeFor[*eventstream.Subscription](), "p", f)
 	return l
+}
+
+// Subscriptions returns those to which Publish would pass an event now.
+func Subscriptions(events *eventstream.EventStream) []*eventstream.Subscription {
+	events.RLock()
+	defer events.RUnlock()
+	return slices.Clone(*stream.subscriptions.of(unsafe.Pointer(events)))
+}
+
+// Notify passes an event to one subscription, as Publish does.
+func Notify(s *eventstream.Subscription, event any) {
+	if wants := *stream.predicate.of(unsafe.Pointer(s)); wants == nil || wants(event) {
+		(*stream.handler.of(unsafe.Pointer(s)))(event)
+	}
 }
 
 // FilterDeadLetterLog passes each dead letter through filter before protoactor logs it and answers its sender. Other subscribers get the

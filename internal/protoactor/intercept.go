@@ -43,6 +43,8 @@ type Tap struct {
 	// One of these is set, depending on whether the actor has middleware or a decorator of its own.
 	decorate actor.ContextDecoratorFunc
 	send     actor.SenderFunc
+	// atStop, if set, becomes the receiver middleware when the actor is told to stop. Owner: the actor's goroutine.
+	atStop actor.ReceiverFunc
 
 	// Middleware is the actor's own sender middleware, or nil.
 	Middleware actor.SenderFunc
@@ -193,7 +195,13 @@ func (c *hooked) invoker() (invoker actor.MessageInvoker) {
 	return invoker
 }
 
-func (c *hooked) InvokeSystemMessage(message any)     { c.invoker().InvokeSystemMessage(message) }
+func (c *hooked) InvokeSystemMessage(message any) {
+	if _, stop := message.(*actor.Stop); stop && c.tap() != nil && c.tap().atStop != nil {
+		*probed().context.receiver.of(unsafe.Pointer(&c.tap().props)) = c.tap().atStop
+	}
+	c.invoker().InvokeSystemMessage(message)
+}
+
 func (c *hooked) InvokeUserMessage(message any)       { c.invoker().InvokeUserMessage(message) }
 func (c *hooked) EscalateFailure(reason, message any) { c.invoker().EscalateFailure(reason, message) }
 

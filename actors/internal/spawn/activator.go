@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint"
+	"railyard/internal/callback"
 	"railyard/internal/local"
 	"railyard/internal/protoactor"
 )
@@ -172,6 +173,11 @@ func (a *activator) Receive(ctx actor.Context) {
 	}
 }
 
+// HandleFailure implements actor.SupervisorStrategy. A subscriber's panic must not restart the activator, which would stop all children.
+func (*activator) HandleFailure(system *actor.ActorSystem, s actor.Supervisor, child *actor.PID, rs *actor.RestartStatistics, why, m any) {
+	actor.DefaultSupervisorStrategy().HandleFailure(callback.Guarded(system), s, child, rs, why, m)
+}
+
 func (a *activator) endIfAlone(ctx actor.Context) {
 	if a.ended() && len(a.living) == 0 {
 		ctx.Stop(ctx.Self())
@@ -265,7 +271,7 @@ func (a *activator) spawn(ctx actor.Context, request *spawnRequest) *remote.Acto
 	case name == "":
 		name = protoactor.NextID(ctx.ActorSystem())
 	}
-	pid, err := trySpawn(ctx, props, spawnedPrefix+name)
+	pid, err := local.Spawn(ctx, props, spawnedPrefix+name)
 	var own *remote.ActivatorError
 	switch {
 	case err == nil:
@@ -281,16 +287,6 @@ func (a *activator) spawn(ctx actor.Context, request *spawnRequest) *remote.Acto
 		a.node.Log.Error("remote spawn failed", zap.String("kind", request.GetKind()), zap.Error(err))
 		return noActor(statusFailed)
 	}
-}
-
-// trySpawn recovers a panic in a kind's spawn function or producer, which would otherwise stop the activator's other children.
-func trySpawn(ctx actor.Context, props *actor.Props, name string) (pid *actor.PID, err error) {
-	defer func() {
-		if value := recover(); value != nil {
-			err = fmt.Errorf("panic: %v", value)
-		}
-	}()
-	return ctx.SpawnNamed(props, name)
 }
 
 // Wait waits for the activator to stop, which it does after its last child. If ctx ends first, it stops them all.
