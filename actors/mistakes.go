@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"railyard/actors/internal/cache"
+	"railyard/actors/internal/clustering"
 	"railyard/internal/protoactor"
 )
 
@@ -66,9 +67,10 @@ func (n *Node) noteEarlyActors() {
 	n.records.mistakes.early = early
 }
 
-// noteTopology checks the node's address, and keeps the topology so that a grain call can name an unknown kind.
+// noteTopology checks the node's address, and passes the topology on.
 func (n *Node) noteTopology(topology proto.Message) {
-	n.clustering.SetTopology(topology)
+	n.clustering.Views.Attach(clustering.FromEventStream)
+	n.clustering.Views.Publish(clustering.FromEventStream, topology)
 	if n.system.Address() != n.address {
 		n.records.mistakes.warn(
 			"a gRPC remote has replaced the node's address, so the cluster cannot work; configure it with actors.ClusterRemote",

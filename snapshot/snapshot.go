@@ -36,6 +36,10 @@ type Node struct {
 	Calls     Calls      `json:"calls,omitzero"`
 	Endpoints []Endpoint `json:"endpoints"`
 
+	// Members lists the members of the node's cluster, with any provider. Grains counts this member's grains, if it uses grain.Lookup.
+	Members []Member    `json:"members,omitempty"`
+	Grains  []GrainKind `json:"grains,omitempty"`
+
 	// Events and Failovers are the most recent ones, oldest first. [Log.Fill] sets them.
 	Events    []Event    `json:"events"`
 	Failovers []Failover `json:"failovers"`

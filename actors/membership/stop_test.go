@@ -3,12 +3,15 @@ package membership_test
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/asynkron/protoactor-go/remote"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"railyard/actors/actorstest"
 	"railyard/discovery"
 )
 
@@ -64,6 +67,38 @@ func TestANewcomerLearnsThatAMemberHasLeft(t *testing.T) {
 				require.Zero(s.t, s.Node(newcomer).Snapshot().Cluster.Failed)
 				require.Equal(s.t, 2, s.homes(newcomer, "cart"))
 			})
+		})
+	}
+}
+
+// protoactor's unused endpoint manager panics at an event that races its stop, and the subscribers after it would lose that event.
+func TestSessionsEndWhileAMemberLeaves(t *testing.T) {
+	for delay := time.Duration(0); delay < 4*time.Second; delay += 500 * time.Millisecond {
+		t.Run(delay.String(), func(t *testing.T) {
+			var first, last atomic.Int64
+			onEnd := func(n *actorstest.Node, f func()) {
+				n.System.EventStream.Subscribe(func(event any) {
+					if _, ok := event.(*remote.EndpointTerminatedEvent); ok && n.Index == 0 {
+						f()
+					}
+				})
+			}
+			slow := actorstest.Setup(func(n *actorstest.Node) {
+				onEnd(n, func() {
+					first.Add(1)
+					time.Sleep(time.Second)
+				})
+			})
+			onSite(t, func(i int, s *settings) { s.absent = i > 0 }, func(s *site) {
+				onEnd(s.Node(0), func() { last.Add(1) })
+				_, err := s.Node(2).Connect(s.t.Context(), s.Node(0).Address())
+				require.NoError(s.t, err)
+				time.AfterFunc(delay, func() { assert.NoError(s.t, s.Stop(2)) })
+				s.clusters[0].Shutdown(true)
+				time.Sleep(10 * time.Second)
+				require.Positive(s.t, first.Load())
+				require.Equal(s.t, first.Load(), last.Load())
+			}, slow)
 		})
 	}
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
-	"google.golang.org/protobuf/proto"
 
 	"railyard/snapshot"
 )
@@ -27,9 +26,15 @@ type Hooks struct {
 	Log *zap.Logger
 	// Authorize applies Config.Authorize to a message of that type from the peer to MembersID.
 	Authorize func(peer, message string) error
+	// AfterSetup calls f once Config.Setup has succeeded, or at once if it has. f must not block.
+	AfterSetup func(f func())
+	// Overloaded reports whether the node's goroutines have lately had to wait for a CPU.
+	Overloaded func() bool
 
-	status   atomic.Pointer[snapshot.Cluster]
-	topology atomic.Pointer[proto.Message]
+	Views  Views
+	Census Census
+
+	status atomic.Pointer[snapshot.Cluster]
 }
 
 // Of returns the hooks of the system's node, or nil if it has none. Package actors sets it when it is initialized, since any exported
@@ -45,15 +50,4 @@ func (h *Hooks) Status() snapshot.Cluster {
 		return *s
 	}
 	return snapshot.Cluster{}
-}
-
-// SetTopology stores a *cluster.ClusterTopology that the cluster has published.
-func (h *Hooks) SetTopology(t proto.Message) { h.topology.Store(&t) }
-
-// Topology returns the last *cluster.ClusterTopology, or nil. Unlike the cluster's MemberList, it may be read during an update.
-func (h *Hooks) Topology() proto.Message {
-	if t := h.topology.Load(); t != nil {
-		return *t
-	}
-	return nil
 }

@@ -1,0 +1,107 @@
+package clustering
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"railyard/snapshot"
+)
+
+// Census keeps the lists of members and grains for the node's snapshots. It is safe for concurrent use.
+type Census struct {
+	mu      sync.Mutex
+	members map[string]*member // by ID
+	kinds   []*Kind
+}
+
+// member has the times at which a member's states have begun. leaving and silent are zero if it is not in that state.
+type member struct {
+	address             string
+	up, leaving, silent time.Time
+}
+
+// Kind counts this member's grains of one kind.
+type Kind struct {
+	name                      string
+	Running                   atomic.Int64
+	Activations, FailedStarts atomic.Uint64
+}
+
+// SetMembers takes the addresses of a view's members, by ID.
+func (c *Census) SetMembers(addresses map[string]string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	members := make(map[string]*member, len(addresses))
+	for id, address := range addresses {
+		members[id] = cmp.Or(c.members[id], &member{address: address, up: time.Now()})
+	}
+	c.members = members
+}
+
+// SetLeaving records that the member with that ID is handing over its grains.
+func (c *Census) SetLeaving(id string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if m := c.members[id]; m != nil && m.leaving.IsZero() {
+		m.leaving = time.Now()
+	}
+}
+
+// SetSilent takes the times at which the silent members were last seen, by ID.
+func (c *Census) SetSilent(since map[string]time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id, m := range c.members {
+		if since[id].IsZero() && !m.silent.IsZero() {
+			m.up = time.Now()
+		}
+		m.silent = since[id]
+	}
+}
+
+// Members returns the members in the order of their addresses.
+func (c *Census) Members() (list []snapshot.Member) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id, m := range c.members {
+		entry := snapshot.Member{Address: m.address, ID: id, State: snapshot.MemberUp, Since: m.up}
+		switch {
+		case !m.silent.IsZero():
+			entry.State = snapshot.MemberSilent
+			entry.Since = m.silent
+		case !m.leaving.IsZero():
+			entry.State = snapshot.MemberLeaving
+			entry.Since = m.leaving
+		}
+		list = append(list, entry)
+	}
+	slices.SortFunc(list, func(a, b snapshot.Member) int {
+		return cmp.Or(cmp.Compare(a.Address, b.Address), cmp.Compare(a.ID, b.ID))
+	})
+	return list
+}
+
+// AddKind returns new counters for a kind.
+func (c *Census) AddKind(name string) *Kind {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	k := &Kind{name: name}
+	c.kinds = append(c.kinds, k)
+	return k
+}
+
+// Grains returns the counters in the order of the kinds' names.
+func (c *Census) Grains() (list []snapshot.GrainKind) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, k := range c.kinds {
+		list = append(list, snapshot.GrainKind{
+			Kind: k.name, Running: int(k.Running.Load()), Activations: k.Activations.Load(), FailedStarts: k.FailedStarts.Load(),
+		})
+	}
+	slices.SortFunc(list, func(a, b snapshot.GrainKind) int { return cmp.Compare(a.Kind, b.Kind) })
+	return list
+}
