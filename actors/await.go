@@ -38,8 +38,8 @@ func NodeOf(c actor.Context) *Node {
 // That deadline also applies to an Await that then begins, and after the call has been answered. For work that outlasts a call, the actor
 // sends itself a message.
 //
-// [Node.Shutdown] waits for open Awaits as it does for calls, unless they began with a lifecycle message such as actor.Started. Otherwise
-// a PoisonPill does not wait for them.
+// [Node.Shutdown] waits for open Awaits as it does for calls, unless they began with a lifecycle message such as actor.Started or
+// cluster.ClusterInit. So does the move of a grain with grain.Lookup. Otherwise a PoisonPill does not wait for them.
 //
 // The message counts as processed when Receive returns, so open Awaits neither count against [Config.MaxMemory] nor slow a sender.
 // To bound them, wait for a semaphore before calling Await, and release it in work.

@@ -2,9 +2,10 @@ package local
 
 import (
 	"sync"
-	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/internal/protoactor"
 )
 
 // Jobs lets a node's shutdown wait for the work that actors have begun. A job is a Turn for a user message, together with the Turns that
@@ -39,6 +40,9 @@ func (js *Jobs) begin(t *Turn) {
 	case nil, actor.SystemMessage, actor.AutoReceiveMessage: // such work, as a loop begun by Started, may last as long as its actor
 		return
 	}
+	if protoactor.IsClusterInit(t.context.Message()) { // it is part of a grain's start
+		return
+	}
 	js.mu.Lock()
 	defer js.mu.Unlock()
 	if t.over.Load() {
@@ -55,6 +59,7 @@ func (js *Jobs) begin(t *Turn) {
 	}
 	t.job = &job{life: l, turns: 1}
 	js.open[t.job] = struct{}{}
+	l.pill.open.Add(1)
 	if js.delaying {
 		t.job.delayPill()
 	}
@@ -83,7 +88,10 @@ func (js *Jobs) end(t *Turn) {
 			delete(js.actors, j.life)
 		}
 	}
-	if j.releasePill() {
+	j.life.pill.open.Add(-1)
+	if !j.delays {
+		j.life.wakePill()
+	} else if j.releasePill() {
 		js.ended++
 	}
 }
@@ -178,39 +186,6 @@ func (j *job) releasePill() bool {
 		return false
 	}
 	j.delays = false
-	l := j.life
-	last := l.pill.jobs.Add(-1) == 0
-	waiting := l.pill.waiting.Load()
-	if last && waiting {
-		l.outbox.Post(l.System, l.Self, l.process, wakeUp{})
-	}
-	return waiting
-}
-
-// delayedPill is an actor's PoisonPill while it waits for jobs.
-type delayedPill struct {
-	jobs    atomic.Int32 // that delay it
-	waiting atomic.Bool  // the actor has reached it
-	message any          // Owner: the actor's goroutine.
-}
-
-// passPill returns the user message that the actor gets now, or nil. Messages behind a waiting pill are dead letters, as they would be
-// if the actor had stopped.
-func (l *Life) passPill(message any) any {
-	p := &l.pill
-	if p.message == nil {
-		if _, poison := actor.UnwrapEnvelopeMessage(message).(*actor.PoisonPill); !poison {
-			return message
-		}
-		p.message = message
-		p.waiting.Store(true) // before jobs is read: the last job then either sees this, or has ended
-	} else if _, own := message.(wakeUp); !own {
-		l.deadLetter(message)
-	}
-	if p.jobs.Load() > 0 {
-		return nil
-	}
-	message, p.message = p.message, nil
-	p.waiting.Store(false)
-	return message
+	j.life.pill.jobs.Add(-1)
+	return j.life.wakePill()
 }
