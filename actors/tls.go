@@ -25,7 +25,7 @@ var ErrTLSFiles = errors.New("invalid TLS files")
 
 // TLSFiles returns a value for [Config.TLS] that reloads the files when they change. New connections see a change within a second;
 // established ones are not affected. A damaged or unsupported PEM block is skipped with a warning, but a reload that finds new damage
-// keeps the previous files. Errors wrap [ErrTLSFiles].
+// keeps the previous files. A pipe is read only once. Errors wrap [ErrTLSFiles].
 func TLSFiles(paths TLSPaths) (*tls.Config, error) {
 	cfg, err := certificates.Load(certificates.Paths(paths))
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"os"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -55,7 +55,7 @@ type files struct {
 
 	mu      sync.Mutex // guards the rest
 	content content
-	stamps  [3]stamp // of the files that content came from
+	sources map[string]file // by path: what content came from
 	checked time.Time
 }
 
@@ -65,12 +65,6 @@ type content struct {
 	skipped []skipped
 	// failure is why the files on disk are not the ones in use, or empty.
 	failure string
-}
-
-// stamp changes when a file does.
-type stamp struct {
-	size     int64
-	modified time.Time
 }
 
 // current reloads the files if they have changed, unless it has just checked.
@@ -92,20 +86,24 @@ func (f *files) current() content {
 	return f.content
 }
 
-// reload takes the stamps before it reads, so that a change in between causes another reload.
+// reload reads the files, and parses them if their text has changed. A renewal may keep a file's size, time and inode.
 func (f *files) reload() error {
-	var stamps [3]stamp
-	for i, name := range []string{f.paths.Certificate, f.paths.Key, f.paths.Authorities} {
-		info, err := os.Stat(name)
+	sources := make(map[string]file)
+	for i, path := range []string{f.paths.Certificate, f.paths.Key, f.paths.Authorities} {
+		if _, done := sources[path]; done {
+			continue
+		}
+		source, err := f.sources[path].reread(path)
 		if err != nil {
 			return fmt.Errorf("%s file: %w", [...]string{"certificate", "key", "CA"}[i], err)
 		}
-		stamps[i] = stamp{info.Size(), info.ModTime()}
+		sources[path] = source
 	}
-	if stamps == f.stamps {
+	if maps.EqualFunc(sources, f.sources, file.sameText) {
+		f.sources = sources
 		return nil
 	}
-	next, err := read(f.paths)
+	next, err := parse(f.paths, sources)
 	if err != nil {
 		return err
 	}
@@ -117,7 +115,7 @@ func (f *files) reload() error {
 	if f.paths.Logger != nil {
 		logSkipped(f.paths.Logger, f.content.skipped, next.skipped)
 	}
-	f.content, f.stamps = next, stamps
+	f.content, f.sources = next, sources
 	return nil
 }
 
@@ -151,16 +149,14 @@ func describe(parts []skipped) string {
 	return strings.Join(reasons, "; ")
 }
 
-// read returns the usable content of the files. If that is not enough, the error also names what was skipped.
-func read(paths Paths) (c content, err error) {
+// parse returns the usable content of the files. If that is not enough, the error also names what was skipped.
+func parse(paths Paths, sources map[string]file) (c content, err error) {
 	parsed := make(map[string]pemFile)
 	for _, path := range []string{paths.Certificate, paths.Key, paths.Authorities} {
 		if _, done := parsed[path]; done {
 			continue
 		}
-		if parsed[path], err = readPEM(path); err != nil {
-			return c, err
-		}
+		parsed[path] = parsePEMFile(path, sources[path].text)
 		c.skipped = append(c.skipped, parsed[path].skipped...)
 	}
 	chain, key, authorities := parsed[paths.Certificate].certificates, parsed[paths.Key].key, parsed[paths.Authorities].certificates

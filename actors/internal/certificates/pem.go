@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
-	"os"
 	"strings"
 
 	"railyard/internal/textfile"
@@ -28,16 +27,12 @@ type skipped struct {
 	damage [sha256.Size]byte
 }
 
-func readPEM(path string) (pemFile, error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return pemFile{}, err
-	}
+func parsePEMFile(path string, text []byte) pemFile {
 	f := parsePEM(textfile.Decode(text))
 	for i := range f.skipped {
 		f.skipped[i].reason = path + ": " + f.skipped[i].reason
 	}
-	return f, nil
+	return f
 }
 
 // parsePEM lists each block that is damaged or of no use as skipped. Text between blocks is a comment.

@@ -88,9 +88,9 @@ func TestClientTLS(t *testing.T) {
 	}
 	cfg := Config{TLSCert: write("cert", "CERTIFICATE", der), TLSKey: write("key", "PRIVATE KEY", secret)}
 	forClient := func() *tls.Config {
-		server, err := cfg.clientTLS()
+		server, err := cfg.loadClientTLS()
 		require.NoError(t, err)
-		got, err := server.GetConfigForClient(new(tls.ClientHelloInfo))
+		got, err := server.forServer().GetConfigForClient(new(tls.ClientHelloInfo))
 		require.NoError(t, err)
 		return got
 	}
@@ -105,6 +105,6 @@ func TestClientTLS(t *testing.T) {
 	cfg.TLSClients = cfg.TLSCert
 	assert.Equal(t, tls.RequireAndVerifyClientCert, forClient().ClientAuth)
 	cfg.TLSClients = cfg.TLSKey
-	_, err = cfg.clientTLS()
+	_, err = cfg.loadClientTLS()
 	require.Error(t, err, "a key is no authority")
 }
