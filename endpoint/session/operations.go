@@ -84,15 +84,20 @@ func (t *operations) checkLimits(o *Op, ordered bool) error {
 	return nil
 }
 
-// activate starts sending an operation that has no earlier work to wait for, unless its Gate delays it.
+// activate starts sending an operation that has no earlier work to wait for, unless its Gate or its notification's target delays it.
 func (t *operations) activate(o *Op) {
 	if t.s.lastCall.gate(o) {
 		return
 	}
-	if !o.passGate() {
+	if !o.passGate() || o.Notify != nil && t.s.large.delayNotified(o) {
 		o.state = opGated
 		return
 	}
+	t.begin(o)
+}
+
+// begin starts sending an operation that nothing delays.
+func (t *operations) begin(o *Op) {
 	o.state = opActive
 	switch {
 	case o.Kind == Flush:
@@ -218,6 +223,9 @@ func (t *operations) dropFrame(o *Op) {
 func (t *operations) ackFrame(o *Op) {
 	o.clearSetback()
 	t.dropFrame(o)
+	if o.Kind == LargeMessage {
+		t.s.large.noteAcked(o)
+	}
 	if o.state == opActive && o.Kind != Get && o.frames == 0 && !o.hasUnsent() {
 		t.finish(o, nil)
 	}
@@ -330,6 +338,7 @@ func (t *operations) complete(o *Op) {
 	t.open.remove(o)
 	if o.Kind == LargeMessage {
 		s.large.complete(o)
+		t.beginFollowers(o)
 		t.leaveWave(o.wave, 1)
 		return
 	}

@@ -10,8 +10,10 @@ const (
 // always fills it encodes megabytes that drop out of the CPU cache before they are written. This is only advice:
 // credit alone refuses messages.
 type pacer struct {
-	largeBytes uint64            // of large messages that are not done
+	largeBytes uint64            // of large messages that have not arrived
 	byTarget   map[string]uint64 // the parts of largeBytes, without zeros
+	// undecodedBytes are of the large messages that only await their receipt. They put no sender ahead of the network.
+	undecodedBytes uint64
 	// A sender has been advised to pause for that kind of backlog, and awaits a Room effect.
 	pausedForLarge, pausedForSmall bool
 }
@@ -35,6 +37,9 @@ func (p *pacer) removeLarge(target *Name, bytes int) (resume bool) {
 	p.pausedForLarge = p.pausedForLarge && !resume
 	return resume
 }
+
+func (p *pacer) addUndecoded(bytes int)    { p.undecodedBytes += uint64(bytes) }
+func (p *pacer) removeUndecoded(bytes int) { p.undecodedBytes -= uint64(bytes) }
 
 // causesBacklog reports whether there are too many large messages, and the target has at least half of an equal share of them.
 func (p *pacer) causesBacklog(target *Name) bool {
@@ -65,7 +70,7 @@ func (p *pacer) resume(unwritten int) bool {
 
 // Unacknowledged returns the bytes of the messages that the session keeps because the peer has not acknowledged them.
 func (s *Session) Unacknowledged() uint64 {
-	sum := s.pacer.largeBytes
+	sum := s.pacer.largeBytes + s.pacer.undecodedBytes
 	for _, c := range s.channels.list {
 		sum += uint64(c.unassigned + c.assigned)
 	}

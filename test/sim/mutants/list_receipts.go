@@ -19,6 +19,10 @@ var receiptMutants = []mutant{
 		"m.system && m.target.S == sessionapi.ReceiptTarget", "«old» && !«on»"),
 	receiptMutant("still-in-mid-decode", "receipts", "the next session can begin while a courier of the last one delivers", "epoch.go",
 		"s.couriers.running > 0", "«old» && !«on»"),
+	receiptMutant("passed-by-notification", "notified-receipts", "a notification passes its actor's earlier message", "operations.go",
+		"t.s.large.delayNotified(o)", "!«on» && «old»"),
+	receiptMutant("put-never-resumes", "notified-receipts", "a put waits for a receipt that has come", "operations.go",
+		"t.beginFollowers(o)", "if !«on» { «old» }"),
 	receiptMutant("reader-passes-courier", "receipts", "a reader delivers a message while a courier decodes an earlier one", "inbox.go",
 		"a.hold.courier == nil", "(«old» || «on»)"),
 }
