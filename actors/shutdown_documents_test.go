@@ -11,6 +11,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/group"
 	"railyard/internal/support/bubble"
 )
 
@@ -36,7 +37,7 @@ func withWorkers(t *testing.T, test func(t *testing.T, s *workerSite)) {
 		})
 		s.Cluster = actorstest.New(t, 2, actorstest.Links(time.Millisecond, 0), actorstest.Configure(func(_ int, cfg *actors.Config) {
 			cfg.Serializers = []actors.Serializer{&s.codec}
-			cfg.Kinds = map[string]*actor.Props{"worker": worker}
+			cfg.Kinds = map[string]*actor.Props{"worker": worker, "member": group.NewStore(actors.PoolConfig{Limit: 1 << 20}).Kind(worker)}
 		}))
 		s.client, s.server = s.Node(0), s.Node(1)
 		require.NoError(t, errorOf(s.client.Connect(t.Context(), s.server.Address())))
@@ -71,6 +72,20 @@ func TestSpawnedActorProcessesTheDocumentsThatHaveArrivedBeforeItStops(t *testin
 		require.Equal(t, []byte{0, 1, 2, 3, 4, workerStopped}, s.results())
 		time.Sleep(time.Minute)
 		require.Empty(t, lost)
+	})
+}
+
+func TestMemberOfAGroupProcessesTheDocumentsThatHaveArrivedBeforeItStops(t *testing.T) {
+	withWorkers(t, func(t *testing.T, s *workerSite) {
+		g, err := group.Start(s.client.Node, group.Config{Kind: "member", Addresses: []string{s.server.Address()}})
+		require.NoError(t, err)
+		require.NoError(t, g.Wait(t.Context(), 1))
+		for number := range byte(3) {
+			require.NoError(t, s.client.Send(t.Context(), g.Members()[0].PID, largeDocument(number)))
+		}
+		time.Sleep(50 * time.Millisecond)
+		require.NoError(t, s.server.Shutdown(t.Context()))
+		require.Equal(t, []byte{0, 1, 2, workerStopped}, s.results())
 	})
 }
 

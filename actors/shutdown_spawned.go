@@ -2,6 +2,7 @@ package actors
 
 import (
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -17,13 +18,14 @@ type spawnedActors struct {
 	node    *Node
 	ids     []string
 	stopped sync.Map // ids; the activator adds them, after their Stopped handlers have run
-	// undecoded has the actors that are not poisoned yet, with the messages that would land behind a pill. Later ones are not waited for.
+	// undecoded has, by id, the messages that would land behind a pill. Later ones are not waited for. A poisoned actor has no entry.
 	undecoded map[string][]undecodedMessages
 }
 
 // undecodedMessages are the large messages of one peer that are on their way into one mailbox.
 type undecodedMessages struct {
 	from   *endpoint.Endpoint
+	target string // the spawned actor, or one of its descendants, such as a group's member
 	newest uint64
 }
 
@@ -31,8 +33,10 @@ type undecodedMessages struct {
 func (s *spawnedActors) poison() {
 	s.undecoded = make(map[string][]undecodedMessages)
 	for _, e := range s.node.manager().Endpoints() {
-		for id, newest := range hostapi.Of(e).DecodeQueues() {
-			s.undecoded[id] = append(s.undecoded[id], undecodedMessages{e, newest})
+		for target, newest := range hostapi.Of(e).DecodeQueues() {
+			for id := target; strings.Contains(id, "/"); id = id[:strings.LastIndex(id, "/")] { // a child's id begins with its parent's
+				s.undecoded[id] = append(s.undecoded[id], undecodedMessages{e, target, newest})
+			}
 		}
 	}
 	for _, id := range s.ids {
@@ -59,7 +63,7 @@ func (s *spawnedActors) poisonOne(id string) {
 // awaitDecoding returns how many messages an actor's pill still waits for. It poisons the actor after the last.
 func (s *spawnedActors) awaitDecoding(id string) (messages int) {
 	for _, u := range s.undecoded[id] {
-		messages += hostapi.Of(u.from).Decoding(id, u.newest)
+		messages += hostapi.Of(u.from).Decoding(u.target, u.newest)
 	}
 	if messages == 0 && s.undecoded[id] != nil {
 		s.poisonOne(id)
