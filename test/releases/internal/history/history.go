@@ -51,7 +51,8 @@ type Message struct {
 	Damaged    bool
 
 	// Confirmed is when the writer of an upload took it for done, and Read when the target's actor read its memory. Misread is set if that
-	// held other bytes. The upload is the Parent of its announcement, and of the message that passes it on.
+	// held other bytes. The upload is the Parent of its announcement, and of the message that passes it on. Any other put is Read
+	// when its notification is received, and its Parent is its manifest.
 	Confirmed, Read time.Duration
 	Misread         bool
 

@@ -17,6 +17,9 @@ func (r *run) checkCell() {
 	r.checkNeighbor()
 	r.checkWarnings()
 	r.checkCarried()
+	if r.Cell.Documents {
+		r.checkDocuments()
+	}
 	switch r.Cell.Shape {
 	case program.Import:
 		r.checkOtherClient()
@@ -55,6 +58,9 @@ func (r *run) checkNeighbor() {
 	usual := patience
 	if r.Cell.Shape == program.Rounds {
 		usual += program.RoundGap
+	}
+	if r.Cell.Shape == program.Server { // sentence 2: the requests share a mailbox, and a reply has credit once earlier ones are decoded
+		usual += r.replyDecoding(program.Troubled)
 	}
 	for _, gap := range gaps(r.h, program.Neighbor) {
 		stall := gap.without(r.hubAbsence(program.Neighbor)) - usual

@@ -97,7 +97,8 @@ func (r *run) goodbyeDue() time.Duration {
 }
 
 // drained returns when the hub's drain has to end. All peers share that, because a handler may need any of them. It lasts until the
-// accepted calls have ended, until none has made progress for ShutdownWait, or for OutageLimit.
+// accepted calls have ended, until none has made progress for ShutdownWait, or for OutageLimit. A document is waited for from the time
+// at which it is on its way, whether it is a call or a message for a spawned actor.
 func (r *run) drained(leaving time.Duration) time.Duration {
 	var progress []time.Duration
 	for _, m := range r.all {
@@ -106,6 +107,10 @@ func (r *run) drained(leaving time.Duration) time.Duration {
 			if m.Done != 0 && r.byCall[m.ID] == nil { // its actor has deferred the answer
 				progress = append(progress, never)
 			}
+		}
+		document := r.Flows[m.Flow].DecodeRate != 0 && (m.Op.Calls() || r.spawned(m))
+		if document && m.To == program.Hub && m.Offered < leaving && (span{leaving, r.h.Nodes[program.Hub].Gone}).contains(m.Arrived) {
+			progress = append(progress, m.Arrived)
 		}
 	}
 	slices.Sort(progress)

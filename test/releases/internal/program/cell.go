@@ -32,7 +32,12 @@ func (c Cell) Program() *Program {
 		hub.Fate, hub.At, hub.Down = ShutsDown, c.endAt(), 2*sec
 	}
 	c.addVisitors(p)
+	visits := len(p.Flows)
 	c.addShape(p)
+	if c.Documents {
+		c.useDocuments(p.Flows[visits:])
+		c.addWorkers(p)
+	}
 	for _, node := range c.TroubledNodes() {
 		c.addTrouble(p, node)
 	}
@@ -106,16 +111,25 @@ func (c Cell) addVisitors(p *Program) {
 // bulk returns the size and the number of the messages of the bulk work, given those for a fast link.
 func (c Cell) bulk(size, count int) (int, int) {
 	if c.Trouble == SlowLink {
-		return smallSize, smallCount
+		return c.small()
 	}
 	return size, count
+}
+
+// small returns the size and the number of the messages for a slow link.
+func (c Cell) small() (size, count int) {
+	if c.Documents {
+		return shortDocument, smallCount * smallSize / shortDocument
+	}
+	return smallSize, smallCount
 }
 
 // steady returns a flow with the same gap, whose rounds are small messages if the link is slow. They are then somewhat more than it takes.
 func (c Cell) steady(f Flow) Flow {
 	if c.Trouble == SlowLink {
-		f.Size, f.Burst = smallSize, int(f.Gap.Seconds()*3*slowLinkRate/smallSize)
-		f.Rounds = smallCount / f.Burst
+		size, count := c.small()
+		f.Size, f.Burst = size, int(f.Gap.Seconds()*3*slowLinkRate)/size
+		f.Rounds = count / f.Burst
 	}
 	return f
 }

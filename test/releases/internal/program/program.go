@@ -130,7 +130,8 @@ type Target struct {
 	Behavior Behavior
 	Actors   int
 	Control  bool          // its actors are in Config.ControlActors
-	Spawned  bool          // its flow spawns its actor from another node, under a generated name
+	Spawned  bool          // its flows spawn its actor from another node, under a generated name
+	Member   bool          // with Spawned: they start a group, of which the actor is the only member
 	Delay    time.Duration // for each message
 	Rate     int           // bytes per second, or 0 for no limit
 	Pauses   []Pause
@@ -235,6 +236,9 @@ type Flow struct {
 	Announce Announcement
 	// DecodeRate is how many bytes of its messages the receiver decodes in a second, or 0 if that takes no time.
 	DecodeRate int
+	// Manifest is the size of a message that belongs to each put. It announces an upload. Otherwise it precedes the put, which then
+	// notifies the same actor.
+	Manifest int
 	// Allocates has the serializer return new memory for each message, as JSON does. Otherwise a queued message may take none.
 	Allocates bool
 	// Results is how often the worker of a Watch responds, if more than once.

@@ -91,9 +91,11 @@ type Cell struct {
 	// Blip cuts the bystander off for three seconds, in which the hub's Shutdown begins.
 	Blip bool
 	Past Past
+	// Documents makes the application's messages large and slow to decode, and adds further receivers of such (documents.go).
+	Documents bool
 }
 
-// String returns shape/trouble/end, followed by /blip and the past if the cell has them.
+// String returns shape/trouble/end, followed by /blip, the past and /documents if the cell has them.
 func (c Cell) String() string {
 	name := fmt.Sprintf("%s/%s/%s", c.Shape, c.Trouble, c.End)
 	if c.Blip {
@@ -101,6 +103,9 @@ func (c Cell) String() string {
 	}
 	if c.Past != NoPast {
 		name += "/" + string(c.Past)
+	}
+	if c.Documents {
+		name += "/documents"
 	}
 	return name
 }
@@ -130,14 +135,16 @@ func (c Cell) variants() (cells []Cell) {
 			cells = append(cells, c)
 		}
 	}
-	return cells
+	return append(cells, Cell{Shape: c.Shape, Trouble: c.Trouble, End: c.End, Documents: true})
 }
 
 // Short reports whether a cell is in the short form of the table. That has a blip or a past only where it is most likely to matter:
 // a blip beside a quick and a long flush, and a past before a first contact with a node that is away. Rounds cost the most, so it
-// has them only beside nodes that never return.
+// has them only beside nodes that never return. Of those with documents it has a sample.
 func (c Cell) Short() bool {
 	switch {
+	case c.Documents:
+		return slices.Contains(documentSample, c)
 	case c.Shape == Rounds:
 		return c.End == RunsOn && c.Past == NoPast && slices.Contains([]Trouble{Silent, Killed, Stopped, Absent}, c.Trouble)
 	case c.Blip:
@@ -168,6 +175,8 @@ func (c Cell) meaningful() bool {
 		return f.includes(c)
 	}
 	switch {
+	case c.Documents && (c.Shape == Streamer || c.Shape == Region):
+		return false // they send no messages
 	case c.troubledIsClient() && slices.Contains([]Trouble{Hung, Replaced, Late, Absent}, c.Trouble):
 		return false // only a node's first process makes requests
 	case c.Shape == LongPoll && (c.Trouble == Slow || c.Trouble == SlowLink):

@@ -21,6 +21,19 @@ func TestAPastLeavesTheProgramAsItIs(t *testing.T) {
 	}
 }
 
+func TestSampleOfDocumentsHasEveryValueOfEveryAxis(t *testing.T) {
+	all, short := make(map[string]bool), make(map[string]bool)
+	for _, c := range slices.DeleteFunc(Table(), func(c Cell) bool { return !c.Documents }) {
+		for _, value := range strings.Split(c.String(), "/") {
+			all[value] = true
+			if c.Short() {
+				short[value] = true
+			}
+		}
+	}
+	require.Equal(t, all, short)
+}
+
 func TestShortTableHasEveryValueOfEveryAxis(t *testing.T) {
 	all, short := make(map[string]bool), make(map[string]bool)
 	for _, c := range Table() {

@@ -1,14 +1,6 @@
 package world
 
-import (
-	"context"
-	"fmt"
-
-	"github.com/asynkron/protoactor-go/actor"
-
-	"railyard/test/releases/internal/history"
-	"railyard/test/releases/internal/network"
-)
+import "railyard/test/releases/internal/network"
 
 // role is which addresses a process has.
 type role int
@@ -43,32 +35,4 @@ func (w *world) actorAddress(node int) string {
 		return network.Address(node, w.Rails)
 	}
 	return network.Address(node, 0)
-}
-
-// kinds returns the props of the targets that peers spawn on a process.
-func (p *process) kinds() map[string]*actor.Props {
-	kinds := make(map[string]*actor.Props)
-	for i := range p.w.Targets {
-		if t := &p.w.Targets[i]; t.Node == p.index && t.Spawned {
-			kinds[p.w.actorName(i, 0)] = actor.PropsFromFunc(func(c actor.Context) { p.receive(c, t) })
-		}
-	}
-	return kinds
-}
-
-// spawnWorker spawns the flow's target.
-func (s *sender) spawnWorker() {
-	worker, err := s.Spawn(context.Background(), s.address, s.w.actorName(s.To, 0))
-	if err != nil {
-		panic(fmt.Errorf("flow %d could not spawn its worker: %w", s.flow, err))
-	}
-	s.worker = worker
-}
-
-// pidOf returns where a message goes.
-func (s *sender) pidOf(m *history.Message) *actor.PID {
-	if s.worker != nil {
-		return s.worker
-	}
-	return actor.NewPID(s.w.actorAddress(m.To), m.Actor)
 }

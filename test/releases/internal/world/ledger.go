@@ -37,7 +37,7 @@ func newLedger(p *program.Program, trace bool) *ledger {
 			each = uploadAttempts * messagesPerUpload
 		}
 		messages += f.Rounds * f.Burst * each
-		largest = max(largest, f.Size, f.Reply, t.PartSize)
+		largest = max(largest, f.Size, f.Reply, f.Manifest, t.PartSize)
 	}
 	l := &ledger{start: time.Now(), trace: trace, payloads: make([]byte, 4*messages+largest)}
 	l.messages = make([]history.Message, 0, messages)

@@ -60,6 +60,10 @@ func (p *process) receive(c actor.Context, t *program.Target) {
 		p.store(c, m, t)
 		return
 	}
+	if m.Op == program.Put { // its notification
+		w.mark(m, &m.Read, "notified")
+		return
+	}
 	if t.Behavior == program.Forwards && w.Targets[t.Next].Node == p.index { // the next actor records it
 		c.Forward(c.ActorSystem().NewLocalPID(w.actorName(t.Next, 0)))
 		return

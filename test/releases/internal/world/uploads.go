@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// AnnouncementSize is the size of each message that follows from an upload.
+	// AnnouncementSize is the size of each message that follows from an upload, apart from a Flow.Manifest.
 	AnnouncementSize = 64
 	// messagesPerUpload counts the put, its announcement, the reply, and the message that passes it on.
 	messagesPerUpload = 4
@@ -62,8 +62,8 @@ func (s *sender) tryUpload(put *history.Message) bool {
 	if notify != nil {
 		return true
 	}
-	draft := history.Message{Flow: s.flow, Op: program.Post, Size: AnnouncementSize, From: put.From, To: put.To, Sender: s.name,
-		Actor: store.Id, Target: s.To, Parent: put.ID, Call: history.None}
+	draft := history.Message{Flow: s.flow, Op: program.Post, Size: max(s.Manifest, AnnouncementSize), From: put.From, To: put.To,
+		Sender: s.name, Actor: store.Id, Target: s.To, Parent: put.ID, Call: history.None}
 	if s.Announce == program.ByMessage {
 		m := w.offer(draft)
 		s.root.Send(store, &note{w.payload(m)})

@@ -34,6 +34,7 @@ type world struct {
 	latest   []atomic.Pointer[process]
 	launched atomic.Int32
 	fates    []history.Node
+	workers  []worker // by target
 	// regions has the memory that the puts of each flow write.
 	regions map[int][]byte
 	// running counts the flows, fates and outages that have not ended.
@@ -92,6 +93,10 @@ func (w *world) allocateRegions() {
 }
 
 func (w *world) begin() {
+	w.workers = make([]worker, len(w.Targets))
+	for i := range w.workers {
+		w.workers[i].running = make(chan struct{})
+	}
 	for node := range w.Nodes {
 		w.launch(node, primary)
 	}
