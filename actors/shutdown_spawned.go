@@ -53,6 +53,7 @@ func (s *spawnedActors) poisonRest() {
 			s.poisonOne(id)
 		}
 	}
+	s.undecoded = nil // the activator may outlive the endpoints
 }
 
 func (s *spawnedActors) poisonOne(id string) {
