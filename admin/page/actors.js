@@ -6,7 +6,8 @@ import {bytes, count, nanos, perSecond, clock} from '/format.js';
 const $ = id => document.getElementById(id);
 
 // sections has the heading that explains each kind of problem.
-const sections = {backlog: 'h-actors', loss: 'h-actors', restart: 'h-actors', memory: 'h-actors', call: 'h-calls', peer: 'h-picture', rail: 'h-picture'};
+const sections = {backlog: 'h-actors', loss: 'h-actors', restart: 'h-actors', memory: 'h-actors', call: 'h-calls', peer: 'h-picture', rail: 'h-picture',
+  cluster: 'h-cluster'};
 
 // drawState shows the problems that the node reports, and returns a word for them.
 export function drawState(problems) {

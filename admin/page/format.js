@@ -4,6 +4,7 @@ const steps = [[1e9, 'G'], [1e6, 'M'], [1e3, 'k']];
 
 // Making a formatter costs far more than using it.
 const numbers = new Intl.NumberFormat('en'), times = new Intl.DateTimeFormat('en-GB', {timeStyle: 'medium'});
+const dates = new Intl.DateTimeFormat('en-GB', {dateStyle: 'medium', timeStyle: 'medium'});
 
 function scaled(n, unit) {
   for (const [size, prefix] of steps) {
@@ -55,6 +56,7 @@ export function whyDown(rail) {
 }
 
 export const clock = at => times.format(new Date(at));
+export const moment = at => dates.format(new Date(at));
 
 // visible rewrites JSON so that its strings spell out control and bidirectional formatting characters, which would otherwise hide or
 // reorder the text around a peer's name. A reviver would be called for each value of a large snapshot.

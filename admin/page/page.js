@@ -10,6 +10,7 @@ import {Model, ordered, quantiles, works} from '/model.js';
 import {Picture} from '/picture.js';
 import {NICs} from '/nics.js';
 import {Actors, drawState} from '/actors.js';
+import {Cluster} from '/cluster.js';
 import {Peers} from '/peers.js';
 import {Chart} from '/chart.js';
 import {Table, say, stateCell, detailCell} from '/table.js';
@@ -31,6 +32,7 @@ let shown = [];
 // named gives a peer's name for its address, which is in other columns.
 const named = address => model.node.endpoints.find(e => e.peer === address)?.name ?? address;
 const actors = new Actors(named);
+const cluster = new Cluster();
 const peers = new Peers();
 
 // colorOf are events in the color of the state that they lead to.
@@ -164,6 +166,7 @@ function drawFirst() {
 
 function drawRest() {
   drawChart();
+  cluster.draw(model.node);
   tables.rails.draw(shown.flatMap(e => e.rails.map(r => ({...r, endpoint: e}))), r => r.endpoint.peer + '|' + r.rail, 'No rails yet.');
   nics.draw(model.node.nics ?? []);
   peers.draw(model.node.endpoints);

@@ -37,12 +37,17 @@ func (d *drawing) problems(list []snapshot.Problem) {
 type section struct {
 	heading string
 	rows    []string
+	// optional marks a section that also has rows when all is well. Such sections come last, and are left out if there is no room.
+	optional bool
 }
 
 // sections draws those that have rows. They share the lines that are left above the first few rails.
 func (d *drawing) sections(list []section) {
 	const forRails = 5
 	list = slices.DeleteFunc(list, func(s section) bool { return len(s.rows) == 0 })
+	for d.Height > 0 && len(list) > 0 && list[len(list)-1].optional && 2*len(list) > d.Height-len(d.lines)-forRails {
+		list = list[:len(list)-1]
+	}
 	for i, s := range list {
 		if d.Height > 0 {
 			share := min((d.Height-len(d.lines)-forRails)/(len(list)-i)-1, d.Height/6)
@@ -70,7 +75,8 @@ func (d *drawing) actors(f *Frame) (list []section) {
 		rows = append(rows, fmt.Sprintf(backlogRow, id(b.Actor), count(float64(b.Messages)), size(float64(b.Bytes)), span(b.Age),
 			count(b.ArrivalRate), count(b.ProcessingRate), strings.Join(senders, ", ")))
 	}
-	list = append(list, section{fmt.Sprintf(backlogRow, id("ACTOR"), "BACKLOG", "MEMORY", "OLDEST", "IN/S", "DONE/S", "FED BY"), rows})
+	heading := fmt.Sprintf(backlogRow, id("ACTOR"), "BACKLOG", "MEMORY", "OLDEST", "IN/S", "DONE/S", "FED BY")
+	list = append(list, section{heading: heading, rows: rows})
 
 	const incidentRow = "%s %8s %8s  %s"
 	rows = nil
@@ -82,13 +88,13 @@ func (d *drawing) actors(f *Frame) (list []section) {
 		rows = append(rows, fmt.Sprintf(incidentRow, id(l.Actor), count(float64(l.Count)), l.Last.Format("15:04:05"),
 			fmt.Sprintf("%s, %s %s  %s", l.Cause, direction, f.name(l.Peer), l.Error)))
 	}
-	list = append(list, section{fmt.Sprintf(incidentRow, id("ACTOR"), "LOST", "LAST", "CAUSE"), rows})
+	list = append(list, section{heading: fmt.Sprintf(incidentRow, id("ACTOR"), "LOST", "LAST", "CAUSE"), rows: rows})
 
 	rows = nil
 	for _, r := range a.Restarts {
 		rows = append(rows, fmt.Sprintf(incidentRow, id(r.Actor), count(float64(r.Count)), r.Last.Format("15:04:05"), r.Reason))
 	}
-	return append(list, section{fmt.Sprintf(incidentRow, id("ACTOR"), "RESTARTS", "LAST", "REASON"), rows})
+	return append(list, section{heading: fmt.Sprintf(incidentRow, id("ACTOR"), "RESTARTS", "LAST", "REASON"), rows: rows})
 }
 
 // calls returns the peers that have had the slowest calls lately, and where each one's slowest call spent its time.
@@ -110,5 +116,5 @@ func calls(f *Frame) section {
 			span(p.Credit), span(p.Network), span(p.Target), c.Slowest.Cause, c.Slowest.Actor))
 	}
 	heading := pad("CALLS TO", f.peerWidth, true)
-	return section{fmt.Sprintf(row, heading, "P50", "SLOWEST", "CREDIT", "NETWORK", "TARGET", "CAUSE", "ACTOR"), rows}
+	return section{heading: fmt.Sprintf(row, heading, "P50", "SLOWEST", "CREDIT", "NETWORK", "TARGET", "CAUSE", "ACTOR"), rows: rows}
 }

@@ -24,6 +24,7 @@ func TestSmallScreenNamesTheSlowActorAndKeepsARail(t *testing.T) {
 	n.Endpoints[0].Calls.Slowest = snapshot.Call{Actor: "quotes", Cause: "target",
 		Parts: snapshot.CallParts{Credit: time.Millisecond, Network: 2 * time.Millisecond, Target: 3 * time.Second}}
 	n.Problems = problems.Of(n)
+	withCluster(n)
 
 	for _, s := range []Screen{{Width: 80, Height: 24}, {Width: 160, Height: 50}, {Width: 120}} {
 		screen := strings.Join(Lines(new(Memory).Frame(n), s), "\n")

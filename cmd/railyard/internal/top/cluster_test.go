@@ -1,7 +1,11 @@
 package top
 
 import (
+	"fmt"
+	"strings"
 	"testing"
+	"time"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
 
@@ -20,4 +24,35 @@ func TestClusterLineShowsRemovalsAndTheQuorum(t *testing.T) {
 	require.Equal(t, "cluster shop  members 4  NO QUORUM (2 answer, 3 needed)  failed 5  left 6  quorum losses 7", d.lines[0])
 	require.NotContains(t, d.lines[1], "NO QUORUM")
 	require.NotContains(t, d.lines[1], "\x1b")
+}
+
+// withCluster gives a node 50 members and 20 kinds. The last ones are in trouble, and have names that a terminal would obey.
+func withCluster(n *snapshot.Node) {
+	for i := range 50 {
+		address := fmt.Sprintf("10.0.0.%d:7400", i)
+		n.Members = append(n.Members, snapshot.Member{Address: address, State: snapshot.MemberUp, Since: n.At.Add(-3 * time.Hour)})
+	}
+	n.Members[48].State = snapshot.MemberLeaving
+	n.Members[49] = snapshot.Member{Address: "<b>\x1b[2J\xff\n", State: snapshot.MemberSilent, Since: n.At.Add(-4 * time.Second)}
+	for i := range 19 {
+		n.Grains = append(n.Grains, snapshot.GrainKind{Kind: fmt.Sprint("kind-", i), Running: i, Activations: 100})
+	}
+	n.Grains = append(n.Grains, snapshot.GrainKind{Kind: "cart\x1b]0;\x9b", Running: 1, Activations: 2, FailedStarts: 3})
+}
+
+func TestMembersInTroubleComeFirstAndLeaveRoomForRails(t *testing.T) {
+	_, n := twoLooks()
+	withCluster(n)
+	for _, s := range []Screen{{Width: 80, Height: 24}, {Width: 160, Height: 50}, {Width: 120}} {
+		screen := strings.Join(Lines(new(Memory).Frame(n), s), "\n")
+		for _, line := range []string{
+			`MEMBERS \(50\) .*\(1 silent\)  \(1 leaving\)\n<b>.\[2J.. +silent +4.0 s .*\d\d:\d\d:\d\d\n10.0.0.48:7400 +leaving +3 h`,
+			`KINDS OF GRAINS \(20\) .*\ncart.\]0;. +1 +2 +3\nkind-18 +18 +100 +0`, `south +1 down`,
+		} {
+			require.Regexp(t, line, screen)
+		}
+		require.NotContains(t, screen, "\x1b")
+		require.True(t, utf8.ValidString(screen))
+		require.Equal(t, s.Height == 0, strings.Contains(screen, "10.0.0.47:7400"), "only a file has room for all")
+	}
 }
