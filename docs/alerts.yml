@@ -96,6 +96,25 @@ groups:
         annotations:
           summary: "calls from {{ $labels.instance }} to {{ $labels.peer }} average {{ $value | humanizeDuration }} in the part {{ $labels.part }}"
           what_to_do: "For credit or target, look at the peer's backlogs. For network, look at the rails."
+      - alert: RailyardNoQuorum
+        expr: railyard_cluster_has_quorum == 0 unless railyard_cluster_left == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no quorum in its cluster, and runs no grains"
+          what_to_do: "railyard top says why. Start the members that are down, or repair the network between them."
+      - alert: RailyardQuorumLost
+        expr: increase(railyard_cluster_quorum_losses_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has lost its quorum in the last 15 minutes, which stopped its grains"
+          what_to_do: "The node's log has the reason. Check the network, the other members, and this host's CPU load."
+      - alert: RailyardMemberRemoved
+        expr: increase(railyard_cluster_removals_total{reason="failed"}[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has removed a silent member from its cluster"
+          what_to_do: "The node's log names the member. Its grains start on the others. Bring it back before more failures cost the quorum."
       - alert: RailyardRegionsRunOut
         expr: railyard_regions > 0.9 * railyard_regions_limit
         labels: {severity: warning}

@@ -5,8 +5,13 @@ import "railyard/snapshot"
 var (
 	clusterMembers = describe("railyard_cluster_members", "Members in this node's view of its cluster.")
 	clusterQuorum  = describe("railyard_cluster_has_quorum", "Whether enough members answer for this one to run grains.")
+	clusterLeft    = describe("railyard_cluster_left", "Whether this node has left its cluster, and so needs no quorum.")
 	clusterLosses  = describe("railyard_cluster_quorum_losses_total", "Times that this node has lost its quorum.")
 	clusterRemoved = describe("railyard_cluster_removals_total", "Members that this node has removed as failed or left.", "reason")
+
+	grainsRunning    = describe("railyard_grains", "Grains that run on this member.", "kind")
+	grainActivations = describe("railyard_grain_activations_total", "Grains that have started on this member.", "kind")
+	grainFailures    = describe("railyard_grain_failed_starts_total", "Attempts to start a grain on this member that have failed.", "kind")
 )
 
 func (s scrape) cluster(c *snapshot.Cluster) {
@@ -15,7 +20,24 @@ func (s scrape) cluster(c *snapshot.Cluster) {
 	}
 	s.gauge(clusterMembers, float64(c.Members))
 	s.flag(clusterQuorum, c.HasQuorum)
+	s.flag(clusterLeft, !c.HasQuorum && c.NoQuorum == "")
 	s.counter(clusterLosses, c.QuorumLosses)
 	s.counter(clusterRemoved, c.Failed, "failed")
 	s.counter(clusterRemoved, c.Left, "left")
+}
+
+func (s scrape) grains(kinds []snapshot.GrainKind) {
+	sums := make(map[string]snapshot.GrainKind) // two kinds may have the same label
+	for _, k := range kinds {
+		sum := sums[label(k.Kind)]
+		sum.Running += k.Running
+		sum.Activations += k.Activations
+		sum.FailedStarts += k.FailedStarts
+		sums[label(k.Kind)] = sum
+	}
+	for kind, sum := range sums {
+		s.gauge(grainsRunning, float64(sum.Running), kind)
+		s.counter(grainActivations, sum.Activations, kind)
+		s.counter(grainFailures, sum.FailedStarts, kind)
+	}
 }

@@ -66,7 +66,7 @@ var described = []*prometheus.Desc{buildInfo, startTime, messages, copies, total
 	callTime, peerCalls, peerUnanswered, peerCallsOpen, peerCallTime, peerCallSlowest, peerInfo,
 	rdmaRegistrations, rdmaPinned, rdmaFailures, rdmaPayload, rdmaCopied, rdmaKeysRefused,
 	certificateExpiry, certificateStatus, certificateReload,
-	clusterMembers, clusterQuorum, clusterLosses, clusterRemoved,
+	clusterMembers, clusterQuorum, clusterLeft, clusterLosses, clusterRemoved, grainsRunning, grainActivations, grainFailures,
 	endpoints, rails, window, windowUsed, windowFull, open, independent, peerUp, nicDrained,
 	railUp, railBytes, railInFlight, railTrip, railRate, railWeight, railLoss, railDegraded, railLost}
 
@@ -143,6 +143,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	s.rdma(n.RDMA)
 	s.tls(n.TLS)
 	s.cluster(&n.Cluster)
+	s.grains(n.Grains)
 	s.gauge(endpoints, float64(len(n.Endpoints)))
 	s.peers(&n)
 	s.nics(n.NICs)

@@ -36,6 +36,10 @@ func sample() snapshot.Node {
 	n.TLS.Certificates = []snapshot.Certificate{{Use: "node", NotAfter: time.Unix(1e9, 0), Status: snapshot.CertificateValid}}
 	n.RDMA.Copied.NoWindow, n.RDMA.KeysRefused.Unsupported = 4096, 3
 	n.Cluster = snapshot.Cluster{Members: 4, Quorum: 3, HasQuorum: true, Failed: 5, Left: 6, QuorumLosses: 7}
+	n.Grains = []snapshot.GrainKind{ // both have the same label
+		{Kind: "<b>\"\n\x1b\xff", Running: 1, Activations: 2, FailedStarts: 3},
+		{Kind: "<b>\"\n\x1b\xfe", Running: 10, Activations: 20, FailedStarts: 30},
+	}
 	n.NICs = []snapshot.NIC{{Name: "eth0", Address: "v4"}, {Name: "eth0", Address: "v6"}}
 	return n
 }
@@ -56,6 +60,10 @@ func TestANodeAsMetrics(t *testing.T) {
 	assert.InDelta(t, 5, get("railyard_cluster_removals_total", "failed"), 0)
 	assert.InDelta(t, 6, get("railyard_cluster_removals_total", "left"), 0)
 	assert.InDelta(t, 7, get("railyard_cluster_quorum_losses_total", ""), 0)
+	const kind = "<b>\"\n\x1b?"
+	assert.InDelta(t, 11, get("railyard_grains", kind), 0)
+	assert.InDelta(t, 22, get("railyard_grain_activations_total", kind), 0)
+	assert.InDelta(t, 33, get("railyard_grain_failed_starts_total", kind), 0)
 	assert.InDelta(t, 5, get("railyard_message_copy_bytes_total", ""), 0)
 	assert.InDelta(t, 7, get("railyard_messages_total", "out"), 0)
 	assert.InDelta(t, 9, get("railyard_bytes_total", "in"), 0)

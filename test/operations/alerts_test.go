@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/asynkron/protoactor-go/cluster"
 	"github.com/stretchr/testify/require"
 
 	"railyard/actors"
@@ -30,6 +31,7 @@ type scenario struct {
 	configure            func(int, *actors.Config)
 	play                 func(*pair)
 	tls                  bool // node 0 has TLS files
+	quorum               int  // if set, the nodes are the members of a cluster
 }
 
 func fourConnections(_ int, c *actors.Config) { c.Rails[0].Connections, c.Rails[1].Connections = 4, 4 }
@@ -121,6 +123,19 @@ var scenarios = []scenario{
 			require.NoError(p.t, callers["call"](p.Node(0), p.Node(1).PID("service"), []byte{1}, time.Minute))
 		}
 	}},
+	{name: "a member leaves", quorum: 1, play: func(p *pair) {
+		p.clusters[1].Shutdown(true)
+		require.NoError(p.t, p.Stop(1))
+	}},
+	{name: "this member leaves, and its node runs on", quorum: 1, play: func(p *pair) { p.clusters[0].Shutdown(true) }},
+	{name: "a member crashes", quorum: 1, fired: "PeerLost MemberRemoved", ongoing: "PeerLost MemberRemoved", play: func(p *pair) { p.Kill(1) }},
+	{name: "a crash takes the quorum", quorum: 2, fired: "PeerLost NoQuorum QuorumLost", ongoing: "PeerLost NoQuorum QuorumLost",
+		play: func(p *pair) { p.Kill(1) }},
+	{name: "a partition takes the quorum between two scrapes", quorum: 2, fired: "QuorumLost", ongoing: "QuorumLost", play: func(p *pair) {
+		p.Partition(1)
+		time.Sleep(6 * time.Second)
+		p.Heal()
+	}},
 	{name: "regions leak", fired: "RegionsRunOut", ongoing: "RegionsRunOut", configure: func(_ int, c *actors.Config) { c.MaxRegions = 1 },
 		play: func(p *pair) { p.region(0) }},
 	{name: "a certificate expires", fired: "CertificateExpiring CertificateInvalid", ongoing: "CertificateInvalid",
@@ -151,7 +166,12 @@ func (s scenario) record(t *testing.T) (scrapes []map[string]float64) {
 		paths, option = withTLSFiles(t)
 		opts = append(opts, option)
 	}
+	var clusters [2]*cluster.Cluster
+	if s.quorum > 0 {
+		opts = append(opts, members(t, s.quorum, &clusters))
+	}
 	p, over := newPair(t, opts...), make(chan struct{})
+	p.clusters = &clusters
 	p.tlsPaths = paths
 	go func() {
 		defer close(over)
