@@ -1,12 +1,14 @@
 package grain
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/asynkron/protoactor-go/cluster"
 	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/proto"
 )
 
 // These tests cover the rules that need a coincidence which test/sim/cluster rarely finds.
@@ -16,7 +18,20 @@ func viewOf(t *testing.T, hosts ...string) *ownView {
 	for _, host := range hosts {
 		members = append(members, &cluster.Member{Id: host, Host: host, Port: 1, Kinds: []string{"other", "kind"}})
 	}
-	return newOwnView(t.Context(), &cluster.ClusterTopology{TopologyHash: cluster.TopologyHash(members), Members: members})
+	return own(t.Context(), newView(cluster.TopologyHash(members), members))
+}
+
+// leaving returns the view in which those members are leaving.
+func leaving(v *ownView, hosts ...string) *ownView {
+	return own(v.ctx, v.withLeavers(func(m *cluster.Member) bool { return slices.Contains(hosts, m.GetHost()) }))
+}
+
+// claimOf returns the claim of a member without stopping grains, as it arrives.
+func claimOf(v *ownView) *claim { return decodeClaim(encodeClaim(v.view, nil)) }
+
+func (c *claims) refusal(id *cluster.ClusterIdentity) error {
+	_, err := c.obstacle(id)
+	return err
 }
 
 // grainOf returns a grain that has each of the owners in the view at the same index.
@@ -37,14 +52,14 @@ func TestAnswerForAnEarlierViewIsIgnored(t *testing.T) {
 	c.change(first)
 	c.change(second)
 	c.note(&answer{asked: first, member: "bert:1"})
-	require.ErrorContains(t, c.obstacle(grainOf([]string{"anna"}, second)), "bert:1 has not answered")
+	require.ErrorContains(t, c.refusal(grainOf([]string{"anna"}, second)), "bert:1 has not answered")
 }
 
 func TestMemberThatCannotBeAskedHoldsUpAStart(t *testing.T) {
 	c, own, theirs := claims{self: "anna:1"}, viewOf(t, "anna", "bert"), viewOf(t, "anna", "bert", "cleo")
 	c.change(own)
-	c.note(&answer{asked: own, member: "bert:1", claim: decodeClaim(encodeClaim(theirs.view))})
-	require.ErrorContains(t, c.obstacle(grainOf([]string{"anna"}, theirs)), "bert:1 takes cleo:1 for a member")
+	c.note(&answer{asked: own, member: "bert:1", claim: claimOf(theirs)})
+	require.ErrorContains(t, c.refusal(grainOf([]string{"anna"}, theirs)), "bert:1 takes cleo:1 for a member")
 }
 
 // Only bert knows cleo, which is cut off and still has its lease.
@@ -52,15 +67,15 @@ func TestNoGrainMovesToAViewWithoutAQuorum(t *testing.T) {
 	c := claims{self: "anna:1", quorum: 2}
 	both, alone, theirs := viewOf(t, "anna", "bert"), viewOf(t, "anna"), viewOf(t, "anna", "bert", "cleo")
 	c.change(both)
-	c.note(&answer{asked: both, member: "bert:1", claim: decodeClaim(encodeClaim(theirs.view))})
+	c.note(&answer{asked: both, member: "bert:1", claim: claimOf(theirs)})
 	c.change(alone)
-	require.ErrorContains(t, c.obstacle(grainOf([]string{"cleo"}, theirs)), "only 1 of the 2 members for a quorum")
+	require.ErrorContains(t, c.refusal(grainOf([]string{"cleo"}, theirs)), "only 1 of the 2 members for a quorum")
 
 	c.change(both)
 	c.note(&answer{asked: both, member: "bert:1"})
 	c.change(alone)
-	require.NoError(t, c.obstacle(grainOf([]string{"anna"}, both)), "it has not moved since all confirmed a view")
-	require.Error(t, c.obstacle(grainOf([]string{"bert"}, both)))
+	require.NoError(t, c.refusal(grainOf([]string{"anna"}, both)), "it has not moved since all confirmed a view")
+	require.Error(t, c.refusal(grainOf([]string{"bert"}, both)))
 }
 
 func TestGrainThatWasAwayMeanwhileNeedsAnswers(t *testing.T) {
@@ -70,25 +85,74 @@ func TestGrainThatWasAwayMeanwhileNeedsAnswers(t *testing.T) {
 	c.note(&answer{asked: two, member: "bert:1"})
 	c.change(three)
 	c.change(two)
-	require.NoError(t, c.obstacle(stays))
-	require.Error(t, c.obstacle(moves))
+	require.NoError(t, c.refusal(stays))
+	require.Error(t, c.refusal(moves))
 	for range maxViews {
 		c.change(two)
 	}
-	require.Error(t, c.obstacle(moves), "also when that view has been forgotten")
+	require.Error(t, c.refusal(moves), "also when that view has been forgotten")
 }
 
-func TestTooManyStoppingGrainsClaimAll(t *testing.T) {
-	v := viewOf(t, "anna", "bert")
-	bert := &placement{claims: claims{current: v}, stopping: make(map[*activation]bool)}
-	for range 100 {
-		bert.stopping[&activation{id: cluster.NewClusterIdentity(strings.Repeat("x", 1000), "kind")}] = true
+// Only bert knows cleo, which is leaving and may still run grains.
+func TestLeaverThatCannotBeAskedHoldsUpAStart(t *testing.T) {
+	c, own := claims{self: "anna:1"}, viewOf(t, "anna", "bert")
+	c.change(own)
+	c.note(&answer{asked: own, member: "bert:1", claim: claimOf(leaving(viewOf(t, "anna", "bert", "cleo"), "cleo"))})
+	require.ErrorContains(t, c.refusal(grainOf([]string{"anna"}, own)), "bert:1 takes cleo:1 for a member")
+}
+
+// anna has just joined. bert does not know that yet, and inherits from cleo.
+func TestNewcomerWaitsForTheHeirOfALeaver(t *testing.T) {
+	all, theirs := viewOf(t, "anna", "bert", "cleo"), viewOf(t, "bert", "cleo")
+	id := grainOf([]string{"anna", "cleo"}, all, theirs)
+	for name, views := range map[string][2]*ownView{
+		"only the heir knows of the leave":     {all, leaving(theirs, "cleo")},
+		"only the newcomer knows of the leave": {leaving(all, "cleo"), theirs},
+	} {
+		c := claims{self: "anna:1"}
+		c.change(views[0])
+		c.note(&answer{asked: views[0], member: "cleo:1"})
+		c.note(&answer{asked: views[0], member: "bert:1", claim: claimOf(views[1])})
+		require.ErrorContains(t, c.refusal(id), "bert:1 takes itself for the grain's owner", name)
 	}
-	claim := decodeClaim(bert.claim())
-	require.Empty(t, claim.stopping)
-	require.False(t, claim.confirms(v.view))
-	c := claims{self: "anna:1"}
-	c.change(v)
-	c.note(&answer{asked: v, member: "bert:1", claim: claim})
-	require.ErrorContains(t, c.obstacle(grainOf([]string{"anna"}, v)), "still stopping")
+}
+
+// anna still lists the leaver, but the claim is from the next process at its address.
+func TestSuccessorOfALeaverKeepsItsGrains(t *testing.T) {
+	c, own := claims{self: "anna:1"}, leaving(viewOf(t, "anna", "bert"), "bert")
+	theirs := viewOf(t, "anna", "bert")
+	theirs.hash++
+	c.change(own)
+	c.note(&answer{asked: own, member: "bert:1", claim: claimOf(theirs)})
+	require.ErrorContains(t, c.refusal(grainOf([]string{"bert"}, theirs)), "bert:1 takes itself for the grain's owner")
+}
+
+// A member with v0.10.0 neither asks about a grain nor answers such a question, and knows nothing of leavers.
+func TestClaimsWorkWithTheFirstFormat(t *testing.T) {
+	v := viewOf(t, "anna", "bert")
+	id, other := grainOf([]string{"anna"}, v), cluster.NewClusterIdentity("x", "kind")
+	many := make(map[*activation]bool)
+	for range 100 {
+		many[&activation{id: cluster.NewClusterIdentity(strings.Repeat("x", 1000), "kind")}] = true
+	}
+	for name, test := range map[string]struct {
+		view     *ownView
+		stopping map[*activation]bool
+		waits    bool
+	}{
+		"the grain is stopping":     {v, map[*activation]bool{{id: id}: true}, true},
+		"another grain is stopping": {v, map[*activation]bool{{id: other}: true}, false},
+		"too many to list":          {v, many, true},
+		"a member leaves":           {leaving(v, "bert"), nil, true},
+	} {
+		sent := encodeClaim(test.view.view, test.stopping)
+		require.Less(t, proto.Size(sent), maxReported, name)
+		sent.AskEach = nil
+		c := claims{self: "anna:1"}
+		c.change(v)
+		c.note(&answer{asked: v, member: "bert:1", claim: decodeClaim(sent)})
+		ask, err := c.obstacle(id)
+		require.Empty(t, ask, name)
+		require.Equal(t, test.waits, err != nil, name)
+	}
 }

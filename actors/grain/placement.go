@@ -3,28 +3,25 @@ package grain
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
 	"google.golang.org/protobuf/types/known/emptypb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors/internal/clusterpb"
-	"railyard/internal/cause"
 )
 
-const (
-	// maxReported bounds the bytes of the keys of stopping grains in a claim.
-	maxReported = 16 << 10
-	// maxRelays bounds the requests that a member relays at once.
-	maxRelays = 1024
-)
-
-// placement is the actor that is the parent of a member's grains.
+// placement is the actor that is the parent of a member's grains. It stops them when the lease ends, so it never waits, and other
+// goroutines run the application's code.
 type placement struct {
 	*lookup
-	claims   claims
+	claims claims
+	kinds  map[string]*kind
+	// grains has each activation from the decision to start it until it has stopped. byID has the same by actor id.
 	grains   map[grainKey]*activation
-	byID     map[string]*activation // by actor id
+	byID     map[string]*activation
 	stopping map[*activation]bool
 	relays   chan struct{} // a semaphore
 	// leaving is set by the first leave. Those in leaves wait for the last grain.
@@ -36,45 +33,55 @@ type grainKey struct{ kind, identity string }
 
 func keyOf(id *cluster.ClusterIdentity) grainKey { return grainKey{id.GetKind(), id.GetIdentity()} }
 
-type activation struct {
-	id  *cluster.ClusterIdentity
-	pid *actor.PID
-}
-
-// leave stops all grains for good. After that, stopped is closed, or with last the placement actor stops.
+// leave hands all grains over for good. After that, stopped is closed, or with last the placement actor stops.
 type leave struct {
 	stopped chan struct{}
 	last    bool
 }
 
-func newPlacement(l *lookup, first *ownView) *placement {
-	return &placement{
-		lookup: l, claims: claims{self: l.node.Address(), current: first}, relays: make(chan struct{}, maxRelays),
+// departure ends a leaver's polls, which its node's Shutdown would wait for.
+type departure struct{}
+
+func newPlacement(l *lookup) *placement {
+	p := &placement{
+		lookup: l, claims: claims{self: l.node.Address(), current: own(l.life, noView)}, kinds: make(map[string]*kind),
 		grains: make(map[grainKey]*activation), byID: make(map[string]*activation), stopping: make(map[*activation]bool),
+		relays: make(chan struct{}, maxWaiting),
 	}
+	for _, name := range l.cluster.GetClusterKinds() {
+		p.kinds[name] = &kind{ActivatedKind: l.cluster.GetClusterKind(name), counts: l.hooks.Census.AddKind(name), turn: make(chan struct{}, 1)}
+	}
+	return p
 }
 
-func (p *placement) receive(c actor.Context) {
+// Receive implements actor.Actor.
+func (p *placement) Receive(c actor.Context) {
 	switch m := c.Message().(type) {
-	case *ownView:
-		p.claims.quorum = p.hooks.Status().Quorum
-		p.claims.change(m)
-		p.release(func(id *cluster.ClusterIdentity) bool { return m.owner(id) != p.node.Address() })
-		for member := range p.claims.open {
-			go p.poll(m, member)
-		}
+	case *view:
+		p.adopt(m, p.claims.current.isLeaver)
 	case *answer:
-		p.claims.note(m)
+		p.note(m)
 	case *emptypb.Empty:
-		c.Respond(p.claim())
+		c.Respond(encodeClaim(p.claims.current.view, p.stopping))
+	case *clusterpb.Claim:
+		p.learnLeavers(decodeClaim(m))
+		c.Respond(encodeClaim(p.claims.current.view, p.stopping))
+	case *cluster.ClusterIdentity:
+		c.Respond(wrapperspb.Bool(p.grains[keyOf(m)] != nil))
 	case *cluster.ActivationRequest:
-		p.serve(c, m)
+		if m.GetClusterIdentity() != nil && c.Sender() != nil {
+			p.serve(c, caller{m, c.Sender()})
+		}
+	case *started:
+		p.finishStart(m)
 	case *actor.Terminated:
-		p.forget(m.GetWho())
+		p.noteStop(m.GetWho())
 	case leave:
 		p.leaving = true
 		p.leaves = append(p.leaves, m)
-		p.release(func(*cluster.ClusterIdentity) bool { return true })
+		p.adopt(p.claims.current.view, p.claims.current.isLeaver)
+	case departure:
+		p.claims.current.end()
 	}
 	if len(p.grains) > 0 {
 		return
@@ -82,6 +89,7 @@ func (p *placement) receive(c actor.Context) {
 	for _, l := range p.leaves {
 		if l.last {
 			c.Stop(c.Self())
+			c.Poison(p.events)
 		} else {
 			close(l.stopped)
 		}
@@ -89,126 +97,99 @@ func (p *placement) receive(c actor.Context) {
 	p.leaves = nil
 }
 
-// claim returns what this member may be running.
-func (p *placement) claim() *clusterpb.Claim {
-	claim := encodeClaim(p.claims.current.view)
-	size := 0
-	for a := range p.stopping {
-		key := a.id.AsKey()
-		if size += len(key); size > maxReported {
-			claim.Stopping = nil
-			claim.StoppingOmitted = true
-			break
+// adopt follows a change of the members, or of those among them that leave. It lets go of the grains that are now another's.
+func (p *placement) adopt(members *view, leaving func(*cluster.Member) bool) {
+	self := p.node.Address()
+	p.claims.current.end()
+	v := own(p.life, members.withLeavers(func(m *cluster.Member) bool {
+		if m.Address() == self {
+			return p.leaving
 		}
-		claim.Stopping = append(claim.Stopping, key)
+		return leaving(m)
+	}))
+	for address := range v.leavers {
+		p.hooks.Census.SetLeaving(v.members[address].GetId())
 	}
-	return claim
-}
-
-func (p *placement) serve(c actor.Context, request *cluster.ActivationRequest) {
-	id := request.GetClusterIdentity()
-	if id == nil || c.Sender() == nil {
-		return
-	}
-	pid, err := p.start(c, id)
-	if err != nil && p.shouldRelay(request) {
-		select {
-		case p.relays <- struct{}{}:
-			go p.relay(p.claims.current, request, c.Sender())
-			return
-		default:
+	p.claims.quorum = p.hooks.Status().Quorum
+	p.claims.change(v)
+	for _, a := range p.grains {
+		if !p.stopping[a] && v.owner(a.id) != self {
+			p.release(a)
 		}
 	}
-	c.Respond(response(request, pid, err))
+	if !v.has(self) || p.life.Err() != nil { // the others will not wait for these grains
+		p.hurry(0)
+	}
+	select {
+	case <-p.departed:
+	default:
+		for member := range p.claims.open {
+			go p.poll(v, member)
+		}
+	}
 }
 
-// start returns the grain's activation, which it starts if it may.
-func (p *placement) start(c actor.Context, id *cluster.ClusterIdentity) (*actor.PID, error) {
+// learnLeavers adopts the leavers that another member knows of.
+func (p *placement) learnLeavers(c *claim) {
+	v := p.claims.current
+	isNews := func(m *cluster.Member) bool {
+		return c.isLeaver(m) && !v.isLeaver(m) && m.Address() != p.node.Address()
+	}
+	if slices.ContainsFunc(v.list(), isNews) {
+		p.adopt(v.view, func(m *cluster.Member) bool { return v.isLeaver(m) || c.isLeaver(m) })
+	}
+}
+
+func (p *placement) note(a *answer) {
+	if a.claim != nil {
+		p.learnLeavers(a.claim) // first, because the answer does not count for the view that follows from it
+		if a.claim.earlier {
+			p.hurry(mixedAwaitLimit)
+		}
+	}
+	p.claims.note(a)
+}
+
+// serve answers with the grain's activation, which it starts if it may.
+func (p *placement) serve(c actor.Context, from caller) {
+	id := from.GetClusterIdentity()
+	switch a := p.grains[keyOf(id)]; {
+	case a == nil:
+		if ask, err := p.obstacle(id); err != nil {
+			p.answer(from, nil, err)
+		} else {
+			p.start(c, from, ask)
+		}
+	case p.stopping[a]:
+		p.answer(from, nil, stillStopping(p.node.Address()))
+	case a.pid != nil:
+		p.answer(from, a.pid, nil)
+	default:
+		p.awaitStart(a, from)
+	}
+}
+
+// obstacle returns why this member may not start a grain. Without an error, it may once the members in ask have let the grain go.
+func (p *placement) obstacle(id *cluster.ClusterIdentity) (ask []string, err error) {
 	self, v := p.node.Address(), p.claims.current
-	running := p.grains[keyOf(id)]
 	noQuorum := p.noQuorum()
-	kind, known := p.cluster.TryGetClusterKind(id.GetKind())
 	switch {
-	case p.stopping[running]:
-		return nil, fmt.Errorf("%s is still stopping the grain", self)
-	case running != nil:
-		return running.pid, nil
-	case p.leaving:
-		return nil, fmt.Errorf("%s is leaving the cluster", self)
 	case !v.has(self) && noQuorum != nil:
 		return nil, noQuorum
-	case !known || v.owner(id) != self:
+	case p.kinds[id.GetKind()] != nil && v.owner(id) == self:
+		return p.claims.obstacle(id)
+	case p.leaving:
+		return nil, fmt.Errorf("%s is leaving the cluster", self)
+	default:
 		return nil, fmt.Errorf("%s does not take itself for the grain's owner", self)
 	}
-	if err := p.claims.obstacle(id); err != nil {
-		return nil, err
-	}
-	a := &activation{id: id, pid: c.SpawnPrefix(cluster.WithClusterIdentity(kind.Props, id), id.GetIdentity())}
-	p.grains[keyOf(id)] = a
-	p.byID[a.pid.GetId()] = a
-	kind.Inc()
-	return a.pid, nil
 }
 
-// shouldRelay reports whether this member takes over the search for a grain that it cannot start. A caller's view may stay outdated for
-// long, and disthash does not ask again.
-func (p *placement) shouldRelay(request *cluster.ActivationRequest) bool {
-	self, v := p.node.Address(), p.claims.current
-	switch request.GetRequestId() {
-	case relayed:
-		return false
-	case direct: // a member that is not in its own view knows less than its caller
-		owner := v.owner(request.GetClusterIdentity())
-		return v.has(self) && owner != self && owner != ""
-	default:
-		return true
-	}
-}
-
-func (p *placement) relay(v *ownView, request *cluster.ActivationRequest, caller *actor.PID) {
-	defer func() { <-p.relays }()
-	ctx, cancel := context.WithTimeout(context.Background(), relayLimit)
-	defer cancel()
-	var pid *actor.PID
-	var err error
-	if id := request.GetClusterIdentity(); request.GetRequestId() == direct { // its sender asks again by itself
-		pid, err = p.activate(ctx, v, id, relayed)
-	} else {
-		pid, err = p.find(ctx, id, relayed)
-	}
-	p.cluster.ActorSystem.Root.Send(caller, response(request, pid, err))
-}
-
-// response returns the reply in the form that the caller understands.
-func response(request *cluster.ActivationRequest, pid *actor.PID, err error) any {
-	if mark := request.GetRequestId(); err != nil && (mark == direct || mark == relayed) {
-		return cause.New(err.Error()) // only the text: the kinds would describe this node
-	}
-	return &cluster.ActivationResponse{Pid: pid, Failed: err != nil}
-}
-
-// release stops the chosen grains once they have processed their mailboxes.
-func (p *placement) release(chosen func(*cluster.ClusterIdentity) bool) {
-	for _, a := range p.grains {
-		if !p.stopping[a] && chosen(a.id) {
-			p.stopping[a] = true
-			go p.cluster.ActorSystem.Root.Poison(a.pid) // it waits while a bounded mailbox is full
-		}
-	}
-}
-
-// forget tells the members that a grain has stopped, so that they drop its PID. Those that miss it find out by a dead letter.
-func (p *placement) forget(pid *actor.PID) {
-	a := p.byID[pid.GetId()]
-	if a == nil {
-		return
-	}
-	delete(p.byID, pid.GetId())
-	delete(p.grains, keyOf(a.id))
-	delete(p.stopping, a)
-	p.cluster.GetClusterKind(a.id.GetKind()).Dec()
+// tellStop tells the members that a grain has stopped, so that they drop its PID. Those that miss it find out by a dead letter.
+func (p *placement) tellStop(a *activation) {
 	event := &cluster.ActivationTerminated{Pid: a.pid, ClusterIdentity: a.id}
-	p.cluster.ActorSystem.EventStream.Publish(event)
+	p.RemovePid(a.id, a.pid)
+	p.cluster.ActorSystem.Root.Send(p.events, event)
 	self, v := p.node.Address(), p.claims.current
 	if !v.has(self) {
 		return

@@ -119,19 +119,21 @@ func (x *Packet) GetData() []byte {
 
 // Signal asks for a lease, answers such a request, or announces that its sender leaves.
 type Signal struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          Signal_Kind            `protobuf:"varint,1,opt,name=kind,proto3,enum=railyard.cluster.Signal_Kind" json:"kind,omitempty"`
-	Cluster       string                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"` // the name
-	From          string                 `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`       // the sender's address
-	Process       string                 `protobuf:"bytes,4,opt,name=process,proto3" json:"process,omitempty"` // random for each start
-	Epoch         uint64                 `protobuf:"varint,5,opt,name=epoch,proto3" json:"epoch,omitempty"`    // with process, the sender's member ID
-	Client        bool                   `protobuf:"varint,6,opt,name=client,proto3" json:"client,omitempty"`
-	Listed        string                 `protobuf:"bytes,7,opt,name=listed,proto3" json:"listed,omitempty"`                 // the receiver's ID in the sender's view
-	Refused       string                 `protobuf:"bytes,8,opt,name=refused,proto3" json:"refused,omitempty"`               // an ID of the receiver that the sender has removed
-	Asker         string                 `protobuf:"bytes,9,opt,name=asker,proto3" json:"asker,omitempty"`                   // the process that has sent the ping; an answer repeats it
-	SentNs        int64                  `protobuf:"varint,10,opt,name=sent_ns,json=sentNs,proto3" json:"sent_ns,omitempty"` // since the asker's start; an answer repeats it
-	Quorum        uint32                 `protobuf:"varint,11,opt,name=quorum,proto3" json:"quorum,omitempty"`               // the sender's settings
-	TimeoutNs     int64                  `protobuf:"varint,12,opt,name=timeout_ns,json=timeoutNs,proto3" json:"timeout_ns,omitempty"`
+	state     protoimpl.MessageState `protogen:"open.v1"`
+	Kind      Signal_Kind            `protobuf:"varint,1,opt,name=kind,proto3,enum=railyard.cluster.Signal_Kind" json:"kind,omitempty"`
+	Cluster   string                 `protobuf:"bytes,2,opt,name=cluster,proto3" json:"cluster,omitempty"` // the name
+	From      string                 `protobuf:"bytes,3,opt,name=from,proto3" json:"from,omitempty"`       // the sender's address
+	Process   string                 `protobuf:"bytes,4,opt,name=process,proto3" json:"process,omitempty"` // random for each start
+	Epoch     uint64                 `protobuf:"varint,5,opt,name=epoch,proto3" json:"epoch,omitempty"`    // with process, the sender's member ID
+	Client    bool                   `protobuf:"varint,6,opt,name=client,proto3" json:"client,omitempty"`
+	Listed    string                 `protobuf:"bytes,7,opt,name=listed,proto3" json:"listed,omitempty"`                 // the receiver's ID in the sender's view
+	Refused   string                 `protobuf:"bytes,8,opt,name=refused,proto3" json:"refused,omitempty"`               // an ID of the receiver that the sender has removed
+	Asker     string                 `protobuf:"bytes,9,opt,name=asker,proto3" json:"asker,omitempty"`                   // the process that has sent the ping; an answer repeats it
+	SentNs    int64                  `protobuf:"varint,10,opt,name=sent_ns,json=sentNs,proto3" json:"sent_ns,omitempty"` // since the asker's start; an answer repeats it
+	Quorum    uint32                 `protobuf:"varint,11,opt,name=quorum,proto3" json:"quorum,omitempty"`               // the sender's settings
+	TimeoutNs int64                  `protobuf:"varint,12,opt,name=timeout_ns,json=timeoutNs,proto3" json:"timeout_ns,omitempty"`
+	// The addresses of the members that are silent at the asker. An answer repeats those that are silent at the answerer too.
+	Silent        []string `protobuf:"bytes,13,rep,name=silent,proto3" json:"silent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -248,6 +250,13 @@ func (x *Signal) GetTimeoutNs() int64 {
 		return x.TimeoutNs
 	}
 	return 0
+}
+
+func (x *Signal) GetSilent() []string {
+	if x != nil {
+		return x.Silent
+	}
+	return nil
 }
 
 // Record describes one process of a member.
@@ -373,14 +382,17 @@ func (x *Records) GetRecords() []*Record {
 }
 
 // Claim says which grains a member may be running: those that it owns in its view, and those that are stopping. The request for it is
-// a google.protobuf.Empty, which every release can decode.
+// a google.protobuf.Empty, which every release can decode. Once a reply has shown that the member is later than v0.10.0, there are two
+// further requests: a Claim, which tells it who leaves, and a cluster.ClusterIdentity, to which a google.protobuf.BoolValue says whether
+// it still has that grain.
 type Claim struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	ViewHash        uint64                 `protobuf:"varint,1,opt,name=view_hash,json=viewHash,proto3" json:"view_hash,omitempty"`
 	Members         []*Claim_Member        `protobuf:"bytes,2,rep,name=members,proto3" json:"members,omitempty"`
-	Stopping        []string               `protobuf:"bytes,3,rep,name=stopping,proto3" json:"stopping,omitempty"`                                       // "kind/identity"
-	StoppingOmitted bool                   `protobuf:"varint,4,opt,name=stopping_omitted,json=stoppingOmitted,proto3" json:"stopping_omitted,omitempty"` // too many to list, so any grain may be stopping
+	Stopping        []string               `protobuf:"bytes,3,rep,name=stopping,proto3" json:"stopping,omitempty"`                                       // "kind/identity"; for v0.10.0
+	StoppingOmitted bool                   `protobuf:"varint,4,opt,name=stopping_omitted,json=stoppingOmitted,proto3" json:"stopping_omitted,omitempty"` // for v0.10.0: any grain may be running, because too many are stopping or a member is leaving
 	Kinds           []string               `protobuf:"bytes,5,rep,name=kinds,proto3" json:"kinds,omitempty"`
+	AskEach         *bool                  `protobuf:"varint,6,opt,name=ask_each,json=askEach,proto3,oneof" json:"ask_each,omitempty"` // whether grains are stopping; only v0.10.0 leaves it out
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -450,11 +462,19 @@ func (x *Claim) GetKinds() []string {
 	return nil
 }
 
+func (x *Claim) GetAskEach() bool {
+	if x != nil && x.AskEach != nil {
+		return *x.AskEach
+	}
+	return false
+}
+
 type Claim_Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Host          string                 `protobuf:"bytes,1,opt,name=host,proto3" json:"host,omitempty"`
 	Port          int32                  `protobuf:"varint,2,opt,name=port,proto3" json:"port,omitempty"`
-	Kinds         []uint32               `protobuf:"varint,3,rep,packed,name=kinds,proto3" json:"kinds,omitempty"` // indexes into Claim.kinds
+	Kinds         []uint32               `protobuf:"varint,3,rep,packed,name=kinds,proto3" json:"kinds,omitempty"`                  // indexes into Claim.kinds
+	LeavingId     string                 `protobuf:"bytes,4,opt,name=leaving_id,json=leavingId,proto3" json:"leaving_id,omitempty"` // its ID if it is leaving, and so owns nothing
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -510,13 +530,20 @@ func (x *Claim_Member) GetKinds() []uint32 {
 	return nil
 }
 
+func (x *Claim_Member) GetLeavingId() string {
+	if x != nil {
+		return x.LeavingId
+	}
+	return ""
+}
+
 var File_actors_internal_clusterpb_cluster_proto protoreflect.FileDescriptor
 
 const file_actors_internal_clusterpb_cluster_proto_rawDesc = "" +
 	"\n" +
 	"'actors/internal/clusterpb/cluster.proto\x12\x10railyard.cluster\"\x1c\n" +
 	"\x06Packet\x12\x12\n" +
-	"\x04data\x18\x01 \x01(\fR\x04data\"\xf4\x02\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\"\x8c\x03\n" +
 	"\x06Signal\x121\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1d.railyard.cluster.Signal.KindR\x04kind\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
@@ -531,7 +558,8 @@ const file_actors_internal_clusterpb_cluster_proto_rawDesc = "" +
 	" \x01(\x03R\x06sentNs\x12\x16\n" +
 	"\x06quorum\x18\v \x01(\rR\x06quorum\x12\x1d\n" +
 	"\n" +
-	"timeout_ns\x18\f \x01(\x03R\ttimeoutNs\")\n" +
+	"timeout_ns\x18\f \x01(\x03R\ttimeoutNs\x12\x16\n" +
+	"\x06silent\x18\r \x03(\tR\x06silent\")\n" +
 	"\x04Kind\x12\b\n" +
 	"\x04PING\x10\x00\x12\n" +
 	"\n" +
@@ -544,17 +572,21 @@ const file_actors_internal_clusterpb_cluster_proto_rawDesc = "" +
 	"\x05kinds\x18\x04 \x03(\tR\x05kinds\x12\x1c\n" +
 	"\taddresses\x18\x05 \x03(\tR\taddresses\"=\n" +
 	"\aRecords\x122\n" +
-	"\arecords\x18\x01 \x03(\v2\x18.railyard.cluster.RecordR\arecords\"\x83\x02\n" +
+	"\arecords\x18\x01 \x03(\v2\x18.railyard.cluster.RecordR\arecords\"\xcf\x02\n" +
 	"\x05Claim\x12\x1b\n" +
 	"\tview_hash\x18\x01 \x01(\x04R\bviewHash\x128\n" +
 	"\amembers\x18\x02 \x03(\v2\x1e.railyard.cluster.Claim.MemberR\amembers\x12\x1a\n" +
 	"\bstopping\x18\x03 \x03(\tR\bstopping\x12)\n" +
 	"\x10stopping_omitted\x18\x04 \x01(\bR\x0fstoppingOmitted\x12\x14\n" +
-	"\x05kinds\x18\x05 \x03(\tR\x05kinds\x1aF\n" +
+	"\x05kinds\x18\x05 \x03(\tR\x05kinds\x12\x1e\n" +
+	"\bask_each\x18\x06 \x01(\bH\x00R\aaskEach\x88\x01\x01\x1ae\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x12\x12\n" +
 	"\x04port\x18\x02 \x01(\x05R\x04port\x12\x14\n" +
-	"\x05kinds\x18\x03 \x03(\rR\x05kindsB$Z\"railyard/actors/internal/clusterpbb\x06proto3"
+	"\x05kinds\x18\x03 \x03(\rR\x05kinds\x12\x1d\n" +
+	"\n" +
+	"leaving_id\x18\x04 \x01(\tR\tleavingIdB\v\n" +
+	"\t_ask_eachB$Z\"railyard/actors/internal/clusterpbb\x06proto3"
 
 var (
 	file_actors_internal_clusterpb_cluster_proto_rawDescOnce sync.Once
@@ -595,6 +627,7 @@ func file_actors_internal_clusterpb_cluster_proto_init() {
 	if File_actors_internal_clusterpb_cluster_proto != nil {
 		return
 	}
+	file_actors_internal_clusterpb_cluster_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

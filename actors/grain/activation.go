@@ -1,0 +1,163 @@
+package grain
+
+import (
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/asynkron/protoactor-go/cluster"
+	"go.uber.org/zap"
+
+	"railyard/internal/local"
+)
+
+// This file has the placement actor's side of an activation's life.
+
+const (
+	// awaitLimit is how long a move waits for a grain's Awaits. The rest of leaveLimit is for its clean-up.
+	awaitLimit = leaveLimit - time.Second
+	// mixedAwaitLimit replaces that while a member has v0.10.0. Such a member may start no grain until all others have stopped, so an
+	// Await that calls one would never end.
+	mixedAwaitLimit = 250 * time.Millisecond
+)
+
+var errMoved = errors.New("the grain has moved while it was starting")
+
+// activation is one run of a grain. Owner: the placement actor, except for the fields that never change, and decided.
+type activation struct {
+	id    *cluster.ClusterIdentity
+	kind  *kind
+	name  string // of its actor, below placementID
+	began time.Time
+	// decided is set once: by the start, which then spawns the actor, or by release, which prevents that.
+	decided atomic.Bool
+
+	// pid and move are set once the start has returned. The callers wait for that, and the actor may have ended before.
+	pid     *actor.PID
+	move    local.Move
+	callers []caller
+	ended   bool
+
+	// limit ends the wait for the Awaits of a stopping grain. It is nil once they have been given less time than awaitLimit.
+	limit *time.Timer
+}
+
+func (a *activation) actorID() string { return placementID + "/" + a.name }
+
+func (p *placement) start(c actor.Context, from caller, ask []string) {
+	id := from.GetClusterIdentity()
+	a := &activation{id: id, kind: p.kinds[id.GetKind()], name: id.GetIdentity() + c.ActorSystem().ProcessRegistry.NextId(),
+		began: time.Now(), callers: []caller{from}}
+	p.grains[keyOf(id)] = a
+	p.byID[a.actorID()] = a
+	go p.runStart(p.claims.current.ctx, c, a, ask)
+}
+
+// awaitStart adds a caller to a start. If that is overdue, the caller gets the reason instead, and asks again.
+func (p *placement) awaitStart(a *activation, from caller) {
+	if len(a.callers) == maxWaiting || time.Since(a.began) > startLimit {
+		p.answer(from, nil, fmt.Errorf("%s is still waiting for the grain's producer", p.node.Address()))
+		return
+	}
+	a.callers = append(a.callers, from)
+}
+
+func (p *placement) finishStart(s *started) {
+	a := s.activation
+	if p.byID[a.actorID()] != a {
+		return
+	}
+	if s.err != nil {
+		p.forget(a)
+		p.answerCallers(a, s.err)
+		return
+	}
+	a.pid = s.pid
+	a.move = s.move
+	a.kind.Inc()
+	a.kind.counts.Running.Add(1)
+	a.kind.counts.Activations.Add(1)
+	switch {
+	case a.ended:
+		p.noteStop(a.pid)
+	case p.stopping[a]:
+		p.poison(a)
+		p.answerCallers(a, errMoved)
+	}
+	p.answerCallers(a, nil)
+}
+
+func (p *placement) answerCallers(a *activation, err error) {
+	pid := a.pid
+	if err != nil {
+		pid = nil
+	}
+	for _, to := range a.callers {
+		p.answer(to, pid, err)
+	}
+	a.callers = nil
+}
+
+// release stops a grain once it has processed its mailbox and finished its Awaits. One that has not been spawned never is.
+func (p *placement) release(a *activation) {
+	if !a.decided.Swap(true) {
+		p.forget(a)
+		p.answerCallers(a, errMoved)
+		return
+	}
+	p.stopping[a] = true
+	if a.pid != nil {
+		p.poison(a)
+	}
+}
+
+func (p *placement) poison(a *activation) {
+	if p.claims.current.has(p.node.Address()) && p.life.Err() == nil { // otherwise the others will not wait for the grain
+		a.move.WaitForJobs(true)
+		a.limit = time.AfterFunc(awaitLimit, func() {
+			p.hooks.Log.Warn("a grain holds up its move, which no longer waits for its Awaits",
+				zap.String("grain", a.id.AsKey()), zap.Duration("waited", awaitLimit))
+			a.move.WaitForJobs(false)
+		})
+	}
+	go p.cluster.ActorSystem.Root.Poison(a.pid) // it waits while a bounded mailbox is full
+}
+
+// hurry gives the Awaits of the stopping grains only that much more time.
+func (p *placement) hurry(patience time.Duration) {
+	for a := range p.stopping {
+		move := a.move
+		if a.limit != nil {
+			a.limit.Stop()
+			a.limit = nil
+			time.AfterFunc(patience, func() { move.WaitForJobs(false) })
+		} else if patience == 0 {
+			move.WaitForJobs(false)
+		}
+	}
+}
+
+func (p *placement) noteStop(pid *actor.PID) {
+	a := p.byID[pid.GetId()]
+	switch {
+	case a == nil:
+	case a.pid == nil:
+		a.ended = true
+	default:
+		p.forget(a)
+		a.kind.Dec()
+		a.kind.counts.Running.Add(-1)
+		p.tellStop(a)
+	}
+}
+
+func (p *placement) forget(a *activation) {
+	if a.limit != nil {
+		a.limit.Stop()
+	}
+	delete(p.byID, a.actorID())
+	delete(p.grains, keyOf(a.id))
+	delete(p.stopping, a)
+}
