@@ -7,6 +7,7 @@ import (
 	"railyard/endpoint/internal/locate"
 	"railyard/internal/paths"
 	"railyard/internal/railset"
+	"railyard/rail"
 	"railyard/rma"
 )
 
@@ -20,6 +21,15 @@ const searchInterval = 400 * time.Millisecond
 func (e *Endpoint) silent() (silent bool) {
 	e.inspect(func() { silent = e.endCause() == nil && e.s.Silent() })
 	return silent
+}
+
+// Redial implements hostapi.Manager.
+func (v managerView) Redial(address string) {
+	if e := v.m.peer(address); e != nil && e.silent() {
+		for _, pid := range e.rails.allActors() {
+			e.root.Send(pid, &rail.Connect{})
+		}
+	}
 }
 
 // searchOpener runs at the accepting end until the opener responds again or the endpoint ends. That end dials no rails, but the opener

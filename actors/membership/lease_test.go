@@ -17,8 +17,10 @@ import (
 
 func testRoster(address, process string) *roster {
 	cfg := &Config{Quorum: 2, Timeout: defaultTimeout}
-	report := newReporter(cfg, "shop", &clustering.Hooks{Log: zap.NewNop()})
-	return newRoster(cfg, "shop", &clusterpb.Record{Address: address, Process: process}, false, report)
+	report := newReporter(cfg, "shop", &clustering.Hooks{Log: zap.NewNop(), Overloaded: func() bool { return false }})
+	r := newRoster(cfg, "shop", &clusterpb.Record{Address: address, Process: process}, false, report)
+	r.begin(time.Now())
+	return r
 }
 
 // meet lists another member, as memberlist's news would.
@@ -86,7 +88,7 @@ func TestAMemberStaysUntilItsLeaseIsOver(t *testing.T) {
 			b.ping(at, a, 0)
 		}
 		a.ping(at, c, 0)
-		require.Equal(t, second < 15, a.peers[b.address].listed != nil, "after %d s", second)
+		require.Equal(t, second < 17, a.peers[b.address].listed != nil, "after %d s", second)
 	}
 	b.ping(now.Add(20*time.Second), a, 0)
 	require.False(t, b.hasQuorum())

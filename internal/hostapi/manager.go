@@ -12,6 +12,8 @@ type Manager interface {
 	// Dismiss ends the session with the node at address, and gives up the messages that wait for one. A peer that still responds first gets
 	// up to wait for the open requests in both directions.
 	Dismiss(address string, wait time.Duration)
+	// Redial ends the backoff of the rails to the node at address, if it has a session in which none of them is responsive.
+	Redial(address string)
 	// SaidGoodbye reports whether that process at address has said goodbye, and has not connected since.
 	SaidGoodbye(address string, process wire.NodeID) bool
 	// CancelOrphanedGets cancels the gets into buf that were requested by message, and whose requester has stopped or was restarted.

@@ -30,6 +30,8 @@ type Hooks struct {
 	AfterSetup func(f func())
 	// Overloaded reports whether the node's goroutines have lately had to wait for a CPU.
 	Overloaded func() bool
+	// Redial ends the backoff of the rails to a peer that none of them reaches.
+	Redial func(address string)
 
 	Views  Views
 	Census Census

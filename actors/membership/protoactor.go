@@ -1,0 +1,74 @@
+package membership
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/asynkron/protoactor-go/cluster"
+	"google.golang.org/protobuf/proto"
+)
+
+// This file adapts two of protoactor's actors to members that can be outside their own view, and change their IDs.
+
+// gossipPatience is the least time that a gossip request gets. It outlasts the second for which StartMember may hold up a newcomer, and is
+// no longer than the sleep in the cluster's Shutdown, or the node's would wait for gossip to a silent member.
+const gossipPatience = 2 * time.Second
+
+// gossip is protoactor's actor, without its check that a request is from a known member. A request names its receiver by mistake, so that
+// check fails whenever this member has no quorum.
+type gossip struct{ *cluster.GossipActor }
+
+// Receive implements actor.Actor.
+func (g gossip) Receive(c actor.Context) {
+	switch m := c.Message().(type) {
+	case *cluster.GossipRequest:
+		g.ReceiveState(m.GetState(), c) // the rest of protoactor's handler has no effect
+		c.Respond(new(cluster.GossipResponse))
+	default:
+		g.GossipActor.Receive(c)
+	}
+}
+
+// replaceGossip runs right after the cluster has started its own actor, which has no state yet.
+func replaceGossip(c *cluster.Cluster) error {
+	system, cfg := c.ActorSystem, c.Config
+	if err := system.Root.PoisonFuture(system.NewLocalPID(c.Gossip.GossipActorName)).Wait(); err != nil {
+		return err
+	}
+	_, err := system.Root.SpawnNamed(actor.PropsFromProducer(func() actor.Actor {
+		patience := max(cfg.GossipRequestTimeout, gossipPatience)
+		return gossip{cluster.NewGossipActor(patience, system.ID, c.GetBlockedMembers, cfg.GossipFanOut, cfg.GossipMaxSend, system)}
+	}), c.Gossip.GossipActorName)
+	c.MemberList.InitializeTopologyConsensus()
+	return err
+}
+
+// keepSubscribers hides a change of ID from the topics, which drop the subscribers at the address of each ID that has left.
+func keepSubscribers(c *cluster.Cluster, ownProcess string) {
+	topics := c.GetClusterKind(cluster.TopicActorKind)
+	topics.Props = topics.Props.Clone(actor.WithReceiverMiddleware(func(next actor.ReceiverFunc) actor.ReceiverFunc {
+		return func(c actor.ReceiverContext, envelope *actor.MessageEnvelope) {
+			if t, ok := envelope.Message.(*cluster.ClusterTopology); ok {
+				envelope = actor.WrapEnvelope(withoutNewIDs(t, ownProcess))
+			}
+			next(c, envelope)
+		}
+	}))
+}
+
+// withoutNewIDs returns a topology in which no member has left whose process is still a member, or is this one.
+func withoutNewIDs(t *cluster.ClusterTopology, ownProcess string) *cluster.ClusterTopology {
+	t = proto.CloneOf(t)
+	t.Left = slices.DeleteFunc(t.Left, func(left *cluster.Member) bool {
+		process := processOf(left)
+		return process == ownProcess || slices.ContainsFunc(t.Members, func(m *cluster.Member) bool { return processOf(m) == process })
+	})
+	return t
+}
+
+func processOf(m *cluster.Member) string {
+	process, _, _ := strings.Cut(m.GetId(), ".")
+	return process
+}

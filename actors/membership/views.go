@@ -1,0 +1,45 @@
+package membership
+
+import (
+	"github.com/asynkron/protoactor-go/cluster"
+
+	"railyard/actors/internal/clustering"
+	"railyard/internal/callback"
+)
+
+// views passes the roster's views on. The goroutine that keeps the lease owns it, and so it runs none of the application's code.
+type views struct {
+	node *clustering.Views
+	last *cluster.MemberSet
+	// latest holds a view until protoactor takes it.
+	latest chan cluster.Members
+}
+
+func newViews(c *cluster.Cluster, node *clustering.Views) *views {
+	v := &views{node: node, last: cluster.NewMemberSet(nil), latest: make(chan cluster.Members, 1)}
+	node.Attach(clustering.FromProvider)
+	go func() {
+		for members := range v.latest { // the member list calls member strategies, and without grain.Lookup the subscribers
+			_ = callback.Run(c.ActorSystem, "EventStream subscriber", func() { c.MemberList.UpdateClusterTopology(members) })
+		}
+	}()
+	return v
+}
+
+// publish gives a view to the node and its lookup, and leaves it for protoactor.
+func (v *views) publish(members cluster.Members) {
+	view := cluster.NewMemberSet(members)
+	if view.Equals(v.last) {
+		return
+	}
+	select {
+	case <-v.latest:
+	default:
+	}
+	v.latest <- members
+	left := v.last.Except(view).Members()
+	v.last = view
+	v.node.Publish(clustering.FromProvider, &cluster.ClusterTopology{TopologyHash: view.TopologyHash(), Members: view.Members(), Left: left})
+}
+
+func (v *views) close() { close(v.latest) }
