@@ -5,8 +5,12 @@
 //	go run ./test/sim/cluster --disthash          protoactor's lookup, which must fail
 //	go run ./test/sim/cluster --members 50        how long a large cluster takes to form and to recover, and its idle traffic
 //
+// Its grains call each other, use Await, take seconds, stop when idle, and panic in their producer and their clean-up. Subscribers to
+// topologies are slow, call grains or hang, and up to a hundred clients come and go.
+//
 // It requires that no grain ever has two activations, that no confirmed write is lost, and that the members agree and all grains answer
-// within 30 s of each repair. A mild fault must fail no call, and a majority must go on while the others are away.
+// within 30 s of each repair. In planned changes no call may fail or be slow, and each stop must be quick and return nil. A majority must
+// remove the others within twice the timeout, and never after a cut that is shorter than the timeout.
 //
 // A seed fixes the faults, but not the order in which goroutines run. If a check fails, it therefore prints the whole trace of that
 // run, and exits with 1.
@@ -26,12 +30,13 @@ import (
 func main() {
 	from := flag.Uint64("from", 1, "the first seed")
 	seeds := flag.Uint64("seeds", 100, "how many seeds to run")
-	profile := flag.String("profile", "", `"polling" replaces package membership by a provider that polls a registry`)
+	name := flag.String("profile", "", `"planned", "outages" or "cuts" runs only such episodes; "polling" has a provider that polls`)
 	disthash := flag.Bool("disthash", false, "use protoactor's lookup")
 	members := flag.Int("members", 0, "run no seeds, but measure a cluster of this size")
 	testing.Init()
 	flag.Parse()
-	if flag.NArg() > 0 || *profile != "" && *profile != "polling" || *members != 0 && *members < 5 {
+	profile, known := profiles[*name]
+	if flag.NArg() > 0 || !known || *members != 0 && *members < 5 {
 		log.Fatal("cluster: invalid arguments; see --help")
 	}
 	runtime.GOMAXPROCS(1) // protoactor's clusters in one process share a random source that has no lock
@@ -42,7 +47,8 @@ func main() {
 			bubble.Test(t, func(t *testing.T) {
 				w := newWorld(seed, &all)
 				w.disthash = *disthash
-				if *profile == "polling" {
+				w.profile = profile
+				if profile.polling {
 					w.registry = new(registry)
 				}
 				w.run(t)

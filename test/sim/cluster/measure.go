@@ -11,7 +11,7 @@ func measure(t *testing.T, size int) {
 	const limit = time.Minute
 	w := newWorld(1, &totals{faults: make(map[string]int)})
 	w.size = size
-	w.idle = true
+	w.measuring = true
 	w.build(t)
 	w.together = true
 	all := w.nodes(false)
@@ -32,10 +32,9 @@ func measure(t *testing.T, size int) {
 	lost := w.pick(all, size/5)
 	rest := except(all, lost)
 	before := w.views(rest)[0]
-	for _, i := range lost {
-		w.kill(i)
-	}
+	killed := w.killTogether(lost)
 	fmt.Printf("%d killed members are removed after %v\n", len(lost), w.awaitAgreement(limit, rest))
+	killed()
 	for _, i := range lost {
 		w.start(i)
 	}

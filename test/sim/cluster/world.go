@@ -12,31 +12,29 @@ import (
 	"testing"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
-	"github.com/asynkron/protoactor-go/cluster"
-	"github.com/asynkron/protoactor-go/cluster/identitylookup/disthash"
-
 	"railyard/actors"
 	"railyard/actors/actorstest"
-	"railyard/actors/grain"
-	"railyard/actors/membership"
-	"railyard/discovery"
 )
 
-// world is one run. The nodes below size may be members, and the one at size is a client.
+// world is one run. The nodes below size may be members, and the one at size is a client. Visitors, which are short-lived
+// clients, have the addresses after that.
 type world struct {
 	*actorstest.Cluster
 	seed     uint64
 	rand     *rand.Rand // only for the test's goroutine
 	size     int
-	disthash bool
-	registry *registry // nil: package membership is the provider
-	idle     bool      // nobody calls grains
-	together bool      // a start does not wait for the second that StartMember sleeps
-	started  bool      // a node that starts joins the cluster
-	began    time.Time
-	floods   []context.CancelFunc
-	work     sync.WaitGroup
+	visitors int
+	habits
+	profile   profile
+	disthash  bool
+	registry  *registry       // nil: package membership is the provider
+	measuring bool            // nobody calls grains
+	together  bool            // a start does not wait for the second that StartMember sleeps
+	started   bool            // a node that starts joins the cluster
+	over      <-chan struct{} // closed at the end of the run
+	began     time.Time
+	floods    []context.CancelFunc
+	work      sync.WaitGroup
 
 	mu      sync.Mutex
 	trace   strings.Builder
@@ -47,25 +45,17 @@ type world struct {
 
 // totals are the figures of all runs.
 type totals struct {
-	faults                      map[string]int
-	confirmed, unknown, started int
-	slowestRepair               time.Duration
+	faults                        map[string]int
+	confirmed, unknown, started   int
+	slowestRepair, slowestRemoval time.Duration
+	// These are of planned changes. The gap is that of the kept grain.
+	slowestCall, slowestStop, longestGap time.Duration
 }
 
 func (t *totals) String() string {
-	return fmt.Sprintf("%d confirmed writes, %d unknown, %d activations, slowest repair %v, faults %v",
-		t.confirmed, t.unknown, t.started, t.slowestRepair, t.faults)
-}
-
-// member is one process of a member, or of the client.
-type member struct {
-	*actorstest.Node
-	cluster *cluster.Cluster
-	life    context.Context
-	quit    context.CancelFunc
-	// Owner: world.mu.
-	view []string // "address=id", sorted
-	dead bool
+	return fmt.Sprintf("%d confirmed writes, %d unknown, %d activations, slowest repair %v, slowest removal %v\n"+
+		"in planned changes: slowest call %v, slowest stop without a slow grain %v, longest gap of the kept grain %v\nfaults: %v",
+		t.confirmed, t.unknown, t.started, t.slowestRepair, t.slowestRemoval, t.slowestCall, t.slowestStop, t.longestGap, t.faults)
 }
 
 func newWorld(seed uint64, all *totals) *world {
@@ -103,80 +93,23 @@ func (quiet) Output() io.Writer { return io.Discard }
 
 // build makes the network. No node runs afterwards.
 func (w *world) build(t *testing.T) {
-	w.Cluster = actorstest.New(quiet{t}, w.size+1, actorstest.Links(200*time.Microsecond, 0), actorstest.Setup(w.join),
-		actorstest.Configure(func(_ int, c *actors.Config) { c.Errors = map[string]error{"stale": errStale} }))
-	for i := range w.size + 1 {
+	w.over = t.Context().Done()
+	nodes := w.size + 1 + w.visitors
+	w.Cluster = actorstest.New(quiet{t}, nodes, actorstest.Links(200*time.Microsecond, 0),
+		actorstest.Configure(func(i int, c *actors.Config) {
+			c.Errors = map[string]error{"stale": errStale}
+			c.Setup = func(*actors.Node) error {
+				if w.started {
+					w.join(w.Node(i))
+				}
+				return nil
+			}
+		}))
+	for i := range nodes {
 		w.Kill(i)
 	}
 	w.separateSwitches()
 	w.started = true
-}
-
-// seeds are a quorum's addresses or more, so that any quorum has one of them.
-func (w *world) seeds() discovery.Finder {
-	var seeds []string
-	for i := range w.size - w.quorum() + 1 {
-		seeds = append(seeds, w.Address(i, 0)+","+w.Address(i, 1))
-	}
-	return discovery.Static(seeds[:min(len(seeds), 4)]...)
-}
-
-// join runs in a node's Setup.
-func (w *world) join(n *actorstest.Node) {
-	if !w.started {
-		return
-	}
-	m := &member{Node: n}
-	m.life, m.quit = context.WithCancel(context.Background())
-	provider, err := membership.New(n.Node, membership.Config{Seeds: w.seeds(), Quorum: w.quorum()})
-	if err != nil {
-		w.fail("join", "%v", err)
-	}
-	if w.registry != nil {
-		provider = &poller{registry: w.registry, node: n.Node, every: w.between(50*time.Millisecond, 3*time.Second)}
-	}
-	lookup := grain.Lookup(n.Node)
-	if w.disthash {
-		lookup = disthash.New()
-	}
-	n.System.EventStream.Subscribe(func(event any) {
-		if t, ok := event.(*cluster.ClusterTopology); ok {
-			w.noteView(m, t)
-		}
-	})
-	counters := actor.PropsFromProducer(func() actor.Actor { return &counter{world: w, member: m} })
-	m.cluster = cluster.New(n.System, cluster.Configure("sim", provider, lookup, actors.ClusterRemote(n.Node),
-		cluster.WithKinds(cluster.NewKind(kind, counters))))
-	if !w.idle {
-		m.cluster.Config.GossipInterval = 2 * time.Second // protoactor's gossip decides nothing here, and is slow
-	}
-	w.mu.Lock()
-	w.members[n.Index] = m
-	w.mu.Unlock()
-	switch {
-	case n.Index == w.size:
-		m.cluster.StartClient()
-	case w.together:
-		w.work.Go(m.cluster.StartMember)
-	default:
-		m.cluster.StartMember()
-	}
-	if !w.idle {
-		w.load(m, w.rand.Uint64())
-	}
-}
-
-func (w *world) noteView(m *member, t *cluster.ClusterTopology) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	m.view = nil
-	for _, other := range t.GetMembers() {
-		m.view = append(m.view, other.Address()+"="+other.GetId())
-	}
-	slices.Sort(m.view)
-	if !w.idle && !m.dead {
-		w.logLocked("  node %d sees %s", m.Index, strings.ReplaceAll(strings.Join(m.view, " "), "-rail0:7400", ""))
-	}
 }
 
 // nodes returns the members' nodes that run, or those that do not.
@@ -196,17 +129,20 @@ func (w *world) views(nodes []int) (views [][]string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, i := range nodes {
-		views = append(views, w.members[i].view)
+		views = append(views, viewOf(w.members[i].cluster.MemberList.Members().Members()))
 	}
 	return views
+}
+
+// lists reports whether a view has a member at the node's address.
+func (w *world) lists(view []string, node int) bool {
+	return slices.ContainsFunc(view, func(s string) bool { return strings.HasPrefix(s, w.Address(node, 0)+"=") })
 }
 
 // agree reports whether the members, and the other nodes, all see exactly these members.
 func (w *world) agree(members []int, others ...int) bool {
 	views := w.views(slices.Concat(members, others))
-	lacks := func(i int) bool {
-		return !slices.ContainsFunc(views[0], func(s string) bool { return strings.HasPrefix(s, w.Address(i, 0)+"=") })
-	}
+	lacks := func(i int) bool { return !w.lists(views[0], i) }
 	differs := func(view []string) bool { return !slices.Equal(view, views[0]) }
 	return len(views[0]) == len(members) && !slices.ContainsFunc(members, lacks) && !slices.ContainsFunc(views, differs)
 }
@@ -232,4 +168,7 @@ func (w *world) end() {
 		m.quit()
 	}
 	w.work.Wait()
+	for _, m := range w.members {
+		m.requests.Wait()
+	}
 }
