@@ -98,10 +98,10 @@ var (
 // ErrUnknownSerializer means that [SerializerHeader] names a serializer that is not registered.
 var ErrUnknownSerializer = codec.ErrUnknownSerializer
 
-func newCodec(c *Config) *codec.Codec {
+func newCodec(system *actor.ActorSystem, c *Config) *codec.Codec {
 	custom := []codec.Serializer{failureSerializer{c.Errors, codec.NewJSONTypes(c.JSONTypes)}}
 	for _, s := range c.Serializers {
 		custom = append(custom, s)
 	}
-	return codec.New(custom, c.JSONTypes)
+	return codec.New(system, custom, c.JSONTypes)
 }

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/rmaport"
+	"railyard/internal/callback"
 	"railyard/internal/cause"
 	"railyard/internal/protoactor"
 	"railyard/rail"
@@ -23,12 +25,17 @@ type nodeActor struct {
 	sup       actor.Supervisor
 }
 
+// railStrategy restarts a rail actor that has panicked, and so lost its connection. It never gives up. Each panic within 5 s of the
+// previous one adds 10 ms to the pause.
+var railStrategy = actor.NewExponentialBackoffStrategy(5*time.Second, 10*time.Millisecond)
+
 // spawnActors starts the node actor and the actor that reports link changes.
 func (m *Manager) spawnActors() error {
 	devices, err := rail.DevicesProps(rail.DevicesConfig{Track: m.track, Source: m.cfg.Links, Events: m.cfg.Events, Logger: m.log})
 	if err != nil {
 		return err
 	}
+	callback.GuardSubscribers(m.cfg.System)
 	m.watcher = m.cfg.System.Root.SpawnPrefix(devices, "railyard-devices-")
 	m.ports = sync.OnceValue(func() *rmaport.Table { return rmaport.NewTable(m.cfg.System, m.node, m.log) })
 	props := actor.PropsFromProducer(func() actor.Actor { return &nodeActor{m: m, endpoints: make(map[string]*Endpoint)} })
@@ -42,8 +49,7 @@ func (n *nodeActor) Receive(ctx actor.Context) {
 	case *spawnEndpoint:
 		props := actor.PropsFromProducer(func() actor.Actor { return newEndpointActor(m.e) },
 			actor.WithDispatcher(actor.NewSynchronizedDispatcher(throughput)), protoactor.WithQuietEnd(),
-			// A rail actor that panics loses its connection and is restarted, without a limit on the number of restarts.
-			actor.WithSupervisor(actor.NewRestartingStrategy()))
+			actor.WithSupervisor(railStrategy))
 		m.e.pid = ctx.SpawnPrefix(props, "endpoint-")
 		m.e.port = n.m.ports().Open(m.e.pid, m.e.address, m.e.startRequested)
 		n.endpoints[m.e.pid.GetId()] = m.e
@@ -74,9 +80,13 @@ func (n *nodeActor) HandleFailure(system *actor.ActorSystem, sup actor.Superviso
 		return
 	}
 	message = actor.UnwrapEnvelopeMessage(message)
-	n.m.log.Error("internal panic in the endpoint actor; closing the endpoint", zap.String("peer", e.address),
-		zap.Any("panic", reason), zap.String("message", fmt.Sprintf("%T", message)))
-	cause := cause.Reword(rma.ErrEndpointDown, "internal panic in the endpoint (%v)", reason)
+	text := fmt.Sprint(reason)
+	if _, logged := reason.(*callback.Panic); !logged {
+		text = "internal panic in the endpoint (" + text + ")"
+		n.m.log.Error("internal panic in the endpoint actor; closing the endpoint", zap.String("peer", e.address),
+			zap.Any("panic", reason), zap.String("message", fmt.Sprintf("%T", message)))
+	}
+	cause := cause.Reword(rma.ErrEndpointDown, "%s", text)
 	root, self := system.Root, n.m.node
 	e.depart(cause, func() {
 		e.abandonMessage(message, rma.Unknown(cause))

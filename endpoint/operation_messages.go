@@ -2,7 +2,6 @@ package endpoint
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -23,7 +22,7 @@ func (v managerView) CancelOrphanedGets(buf []byte) { v.m.ports().CancelOrphaned
 
 // startRequested starts an operation that was requested by message. It is an rmaport.StartFunc.
 func (e *Endpoint) startRequested(c *rma.OpConfig, done func(error)) (cancel func()) {
-	o, err := e.newOperationSafely(c)
+	o, err := e.newOperation(c)
 	if err == nil {
 		o.done = done
 		err = e.enqueue(o, c)
@@ -42,16 +41,6 @@ func (e *Endpoint) startRequested(c *rma.OpConfig, done func(error)) (cancel fun
 			}
 		})
 	}
-}
-
-// newOperationSafely is newOperation, but a panic in the notification's serializer fails only this operation.
-func (e *Endpoint) newOperationSafely(c *rma.OpConfig) (o *operation, err error) {
-	defer func() {
-		if value := recover(); value != nil {
-			err = fmt.Errorf("panic while serializing a notification: %v", value)
-		}
-	}()
-	return e.newOperation(c)
 }
 
 // enqueue queues an operation for the endpoint actor. From here on Shutdown waits for it, and its buffer counts as in use.

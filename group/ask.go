@@ -80,8 +80,11 @@ func askMany[R any](ctx context.Context, g *Group, t tally, requestOf func(rank,
 	if t.decided(len(called)) { // too few are live, so none is asked
 		cancel()
 	}
+	unasked := called
+	defer func() { g.uncount(unasked) }() // if requestOf panics
 	for _, in := range called {
 		request := requestOf(in.rank.Rank, len(results))
+		unasked = unasked[1:]
 		go func() {
 			result := &results[in.rank.Rank]
 			result.Reply, result.Err = ask[R](ctx, g, in, request)
@@ -96,6 +99,14 @@ func askMany[R any](ctx context.Context, g *Group, t tally, requestOf func(rank,
 		}
 	}
 	return results, t.verdict()
+}
+
+func (g *Group) uncount(unasked []*incarnation) {
+	for _, in := range unasked {
+		g.mu.Lock()
+		in.calls--
+		g.mu.Unlock()
+	}
 }
 
 // ask makes a call that has been counted in in.calls.

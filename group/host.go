@@ -12,6 +12,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
+	"railyard/internal/callback"
 )
 
 // Joined is a member's first message after actor.Started.
@@ -78,15 +79,9 @@ func reportVersions(next actor.ReceiverFunc) actor.ReceiverFunc {
 			next(c, envelope)
 			version, _ := m.(*Version)
 			c.ActorSystem().Root.Send(c.Parent(), handled{version})
-			return
-		case *actor.Stopping, *actor.Stopped:
-			defer func() { // protoactor never finishes a stop that has panicked
-				if reason := recover(); reason != nil {
-					c.ActorSystem().Logger().Warn("group member panicked while stopping", "actor", c.Self().Id, "reason", reason)
-				}
-			}()
+		default:
+			next(c, envelope)
 		}
-		next(c, envelope)
 	}
 }
 
@@ -217,17 +212,17 @@ func (h *host) serve(c actor.Context) {
 }
 
 func (h *host) join(c actor.Context, r request) {
-	defer func() {
-		if reason := recover(); reason != nil { // in the member's producer
-			h.panicked = describePanic(reason)
-		}
-	}()
-	member, err := c.SpawnNamed(h.props, memberName)
-	if err != nil {
-		panic(err)
+	var member *actor.PID
+	var err error
+	bug := callback.Run(c.ActorSystem(), "producer", func() { member, err = c.SpawnNamed(h.props, memberName) })
+	if p, ok := errors.AsType[*callback.Panic](bug); ok {
+		h.panicked = describePanic(p.Value)
+	} else if err != nil {
+		h.panicked = describePanic(err)
+	} else {
+		h.group, h.member = r.Group, member
+		c.Send(member, Joined{r.Rank, r.Ranks})
 	}
-	h.group, h.member = r.Group, member
-	c.Send(member, Joined{r.Rank, r.Ranks})
 }
 
 // accept begins to receive a version, in place of any earlier one that the member has not been sent.

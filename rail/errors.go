@@ -38,7 +38,7 @@ type PanicError struct {
 
 // Error includes the panic's value, but not the stack.
 func (e *PanicError) Error() string {
-	return fmt.Sprintf("rail: panic in the transport (please report this bug): %v", e.Value)
+	return fmt.Sprintf("rail: panic in a transport or during delivery: %v", e.Value)
 }
 
 // Unwrap returns the panic's value if that is an error.

@@ -103,7 +103,7 @@ type PanicError struct {
 
 // Error shows the value.
 func (e *PanicError) Error() string {
-	return fmt.Sprintf("panic (please report this bug): %v", e.Value)
+	return fmt.Sprintf("panic: %v", e.Value)
 }
 
 // Unwrap returns the value if it is an error.

@@ -181,7 +181,7 @@ func TestFailureNamesBothDevicesAndTheCause(t *testing.T) {
 	assert.Equal(t, f.Error(), (&f).Error())
 	assert.Equal(t, "rail (an unknown address to 10.0.1.2) did not come up, transient failure",
 		Failure{Remote: "10.0.1.2"}.Error())
-	assert.Equal(t, "rail did not come up, bug failure: panic (please report this bug): boom",
+	assert.Equal(t, "rail did not come up, bug failure: panic: boom",
 		Classify("boom", Failure{}).Error())
 }
 

@@ -1,4 +1,5 @@
 // Package callback is the guard around calls into the application, whose bugs must harm only their own work.
+// docs/reference/callbacks.md says what a panic costs in each place.
 package callback
 
 import (
@@ -23,6 +24,9 @@ var Log = func(_ *actor.ActorSystem, name string, internal bool, value any) bool
 // withoutNode limits the log of the systems that have no node.
 var withoutNode loglimit.Once
 
+// System is the actor system whose node logs a panic.
+type System = actor.ActorSystem
+
 // Panic is the error of a callback that has panicked.
 type Panic struct {
 	Callback string
@@ -35,14 +39,20 @@ func (p *Panic) Error() string { return fmt.Sprintf("panic in %s: %v", p.Callbac
 func Run(system *actor.ActorSystem, name string, f func()) (err error) {
 	defer func() {
 		if value := recover(); value != nil {
-			err = &Panic{name, value}
-			if !Log(system, name, raisedByLibrary(), value) && withoutNode.First(system.ID, err) {
-				system.Logger().Error("railyard: callback panicked", "callback", name, "panic", value, "stack", string(debug.Stack()))
-			}
+			err = Report(system, name, value)
 		}
 	}()
 	f()
 	return nil
+}
+
+// Report is what Run does with a panic. It is for code that is already recovering one.
+func Report(system *actor.ActorSystem, name string, value any) error {
+	err := &Panic{name, value}
+	if !Log(system, name, raisedByLibrary(), value) && withoutNode.First(system.ID, err) {
+		system.Logger().Error("railyard: callback panicked", "callback", name, "panic", value, "stack", string(debug.Stack()))
+	}
+	return err
 }
 
 var module = strings.TrimSuffix(reflect.TypeFor[protoactor.Tap]().PkgPath(), "internal/protoactor")
@@ -66,17 +76,20 @@ func raisedByLibrary() bool {
 	return false
 }
 
-// Publish is like EventStream.Publish, but a subscriber that panics keeps the event from no other.
-func Publish(system *actor.ActorSystem, event any) {
-	for _, s := range protoactor.Subscriptions(system.EventStream) {
-		_ = Run(system, "EventStream subscriber", func() { protoactor.Notify(s, event) })
-	}
+// GuardSubscribers guards each present and future subscriber of the system's EventStream, whoever publishes. One that panics then fails no
+// supervisor or sender, and keeps the event from no other. The application's own events stay between its publishers and subscribers.
+func GuardSubscribers(system *actor.ActorSystem) {
+	protoactor.WrapSubscribers(system, func(f eventstream.Predicate, event any) (result bool) {
+		if t := reflect.TypeOf(event); t == nil || !protoactor.IsOwnType(t) && t.String() != "*actors.MessageUndelivered" {
+			return f(event)
+		}
+		_ = Run(system, "EventStream subscriber", func() { result = f(event) })
+		return result
+	})
 }
 
-// Guarded returns a copy of the system whose stream passes each event to Publish. It is for the parts of protoactor that publish.
-func Guarded(system *actor.ActorSystem) *actor.ActorSystem {
-	guarded := *system
-	guarded.EventStream = eventstream.NewEventStream()
-	guarded.EventStream.Subscribe(func(event any) { Publish(system, event) })
-	return &guarded
-}
+// Publish is EventStream.Publish, whose subscribers a node has guarded.
+func Publish(system *actor.ActorSystem, event any) { system.EventStream.Publish(event) }
+
+// Guarded returns the system, whose subscribers a node has guarded.
+func Guarded(system *actor.ActorSystem) *actor.ActorSystem { return system }

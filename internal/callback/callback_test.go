@@ -57,10 +57,26 @@ func TestSubscriberKeepsAnEventFromNoOther(t *testing.T) {
 	var got []any
 	record := func(event any) { got = append(got, event) }
 	system.EventStream.Subscribe(func(any) { applicationBug() })
+	GuardSubscribers(system)
+	first, second := &actor.SupervisorEvent{Reason: 1}, &actor.SupervisorEvent{Reason: 2}
 	system.EventStream.SubscribeWithPredicate(record, func(any) bool { panic("a bug") })
-	system.EventStream.SubscribeWithPredicate(record, func(event any) bool { return event == 2 })
-	system.EventStream.Subscribe(record)
-	Publish(system, 1)
-	Guarded(system).EventStream.Publish(2)
-	require.Equal(t, []any{1, 2, 2}, got)
+	system.EventStream.SubscribeWithPredicate(record, func(event any) bool { return event == second })
+	system.EventStream.Publish(first)
+	last := system.EventStream.Subscribe(record)
+	system.EventStream.Publish(first)
+	system.EventStream.Publish(second)
+	system.EventStream.Unsubscribe(last)
+	system.EventStream.Publish(first)
+	require.Equal(t, []any{first, second, second}, got)
+}
+
+func TestOwnEventsOfTheApplicationAreLeftAlone(t *testing.T) {
+	system, _ := newSystem()
+	system.EventStream.Subscribe(func(any) {})
+	publish := func() { system.EventStream.Publish("an order") }
+	before := testing.AllocsPerRun(100, publish)
+	GuardSubscribers(system)
+	require.InDelta(t, before, testing.AllocsPerRun(100, publish), 0)
+	system.EventStream.Subscribe(func(any) { applicationBug() })
+	require.PanicsWithValue(t, "a bug", publish)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/internal/callback"
 	"railyard/internal/cause"
 	"railyard/internal/protoactor"
 	"railyard/rma"
@@ -126,6 +127,6 @@ func (s *outboxSink) Take(message any, _ Disposition) {
 // contain is deferred. It recovers a panic in a custom mailbox, which costs one message.
 func contain(system *actor.ActorSystem, pid *actor.PID) {
 	if value := recover(); value != nil {
-		system.Logger().Error("panic in a mailbox while posting a message", "actor", pid.Id, "panic", value)
+		_ = callback.Report(system, "mailbox of "+pid.Id, value)
 	}
 }

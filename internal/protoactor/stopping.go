@@ -40,6 +40,15 @@ func (g *StopGuard) Apply(props *actor.Props) *actor.Props {
 	return &guarded
 }
 
+// Reproduce changes the producer of props to one that calls around with the former one.
+func Reproduce(props *actor.Props, around func(produce func() actor.Actor) actor.Actor) {
+	producer := probed().context.producer.of(unsafe.Pointer(props))
+	produce := *producer
+	*producer = func(system *actor.ActorSystem) actor.Actor {
+		return around(func() actor.Actor { return produce(system) })
+	}
+}
+
 // install gives a new actor its own props, with the guard as the outermost receiver middleware. Middleware costs an envelope for each
 // message, so an actor that can have hooks goes without it from Started until Stop.
 func (g *StopGuard) install(c actor.Context) {

@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -19,6 +20,7 @@ import (
 	"railyard/actors/internal/cache"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
+	"railyard/internal/callback"
 	"railyard/internal/cause"
 	"railyard/wire"
 )
@@ -30,7 +32,8 @@ const maxTypes = 4096
 //
 // A type's name on the wire is protobuf's, or has a serializer's name before it, as in "json:order".
 type Codec struct {
-	types *cache.Cache[string, *protobufType]
+	system *actor.ActorSystem // for the guard
+	types  *cache.Cache[string, *protobufType]
 	// others are the serializers beside protobuf: those of the node's settings first. Never changed.
 	others []Serializer
 	json   *jsonText
@@ -69,9 +72,9 @@ func (t *protobufType) make() proto.Message {
 var mergeInto = proto.UnmarshalOptions{Merge: true}
 
 // New returns a codec with custom serializers besides the built-in ones.
-func New(custom []Serializer, jsonTypes map[string]any) *Codec {
+func New(system *actor.ActorSystem, custom []Serializer, jsonTypes map[string]any) *Codec {
 	json := newJSON(jsonTypes)
-	return &Codec{types: cache.New[string, *protobufType](maxTypes), json: json,
+	return &Codec{system: system, types: cache.New[string, *protobufType](maxTypes), json: json,
 		others: append(slices.Clone(custom), rawBytes{}, json)}
 }
 
@@ -105,29 +108,31 @@ func (c *Codec) Choose(message any, header actor.ReadonlyMessageHeader, system b
 	case proto.Message, remote.RootSerializable, nil:
 		return nil, nil
 	}
-	for _, s := range c.others {
-		if s.TypeName(message) != "" {
-			return s, nil
-		}
+	first := -1
+	if err := callback.Run(c.system, "Serializer.TypeName", func() {
+		first = slices.IndexFunc(c.others, func(s Serializer) bool { return s.TypeName(message) != "" })
+	}); first < 0 {
+		return nil, err
 	}
-	return nil, nil
+	return c.others[first], nil
 }
 
 // Encode writes a message by a serializer other than protobuf. The name is the type's on the wire.
 func (c *Codec) Encode(s Serializer, message any) (name string, payload []byte, err error) {
-	defer func() {
-		if value := recover(); value != nil {
-			err = fmt.Errorf("serializer %q, message type %T: %w", s.Name(), message, panicked(value))
+	var typeName string
+	if bug := callback.Run(c.system, "Serializer.Encode", func() {
+		if typeName = s.TypeName(message); typeName != "" {
+			payload, err = s.Encode(message)
 		}
-	}()
-	typeName := s.TypeName(message)
+	}); bug != nil {
+		return "", nil, fmt.Errorf("serializer %q, message type %T: %w", s.Name(), message, bug)
+	}
 	if typeName == "" {
 		if hint := c.pointerHint(message); hint != "" && s.Name() == SerializerJSON {
 			return "", nil, cause.Reword(ErrNotProtobuf, "message type %T%s: %v", message, hint, ErrNotProtobuf)
 		}
 		return "", nil, fmt.Errorf("serializer %q does not support message type %T: %w", s.Name(), message, ErrNotProtobuf)
 	}
-	payload, err = s.Encode(message)
 	if err != nil {
 		return "", nil, fmt.Errorf("encoding message type %T with serializer %q: %w", message, s.Name(), err)
 	}
@@ -138,7 +143,7 @@ func (c *Codec) Encode(s Serializer, message any) (name string, payload []byte, 
 func (c *Codec) AsProtobuf(message any) (proto.Message, error) {
 	switch m := message.(type) {
 	case remote.RootSerializable:
-		return transportOf(m)
+		return c.transportOf(m)
 	case proto.Message:
 		return m, nil
 	case nil:
@@ -161,18 +166,11 @@ func (c *Codec) pointerHint(message any) string {
 	return ""
 }
 
-// panicked is the error of a serializer, or of protoactor's own, that panicked.
-func panicked(value any) error { return fmt.Errorf("panic: %v", value) }
-
 // transportOf gives the protobuf message that carries one of protoactor's cluster.
-func transportOf(message remote.RootSerializable) (m proto.Message, err error) {
-	defer func() {
-		if value := recover(); value != nil {
-			err = fmt.Errorf("serializing message type %T: %w", message, panicked(value))
-		}
-	}()
-	carried, err := message.Serialize()
-	if err != nil {
+func (c *Codec) transportOf(message remote.RootSerializable) (m proto.Message, err error) {
+	var carried remote.RootSerialized
+	bug := callback.Run(c.system, "RootSerializable.Serialize", func() { carried, err = message.Serialize() })
+	if err = cmp.Or(bug, err); err != nil {
 		return nil, fmt.Errorf("serializing message type %T: %w", message, err)
 	}
 	m, ok := carried.(proto.Message)
@@ -189,7 +187,7 @@ func (c *Codec) DecodeDelivery(d *session.Delivery) (any, error) {
 		return c.Decode(name, d.Payload, d.Owned)
 	}
 	if t, ok := notes.Type.Load().(*protobufType); ok {
-		message, kept, err := t.decode(name, d.Payload, d.Owned)
+		message, kept, err := c.decode(t, name, d.Payload, d.Owned)
 		d.Spent = err == nil && !kept
 		return message, err
 	}
@@ -215,12 +213,12 @@ func (c *Codec) Decode(name string, payload []byte, owned bool) (any, error) {
 			return nil, err
 		}
 	}
-	message, _, err := t.decode(name, payload, owned)
+	message, _, err := c.decode(t, name, payload, owned)
 	return message, err
 }
 
 // decode makes a message. kept: the message keeps the payload, as it may where that is its own (owned).
-func (t *protobufType) decode(name string, payload []byte, owned bool) (message any, kept bool, err error) {
+func (c *Codec) decode(t *protobufType, name string, payload []byte, owned bool) (message any, kept bool, err error) {
 	m := t.make()
 	if owned && len(payload) > wire.MaxInline {
 		kept, err = mergeOwned(payload, m)
@@ -231,7 +229,7 @@ func (t *protobufType) decode(name string, payload []byte, owned bool) (message 
 		return nil, false, fmt.Errorf("message of type %q, %d bytes: %w: %w", name, len(payload), ErrBadPayload, err)
 	}
 	if t.transport {
-		message, err = carriedBy(m.(remote.RootSerialized), name)
+		message, err = c.carriedBy(m.(remote.RootSerialized), name)
 		return message, kept, err
 	}
 	return m, kept, nil
@@ -243,35 +241,27 @@ func (c *Codec) decodeOther(serializer, typeName string, payload []byte) (messag
 	if s == nil {
 		return nil, fmt.Errorf("message of type %q needs serializer %q: %w", typeName, serializer, ErrUnknownType)
 	}
-	defer func() {
-		if value := recover(); value != nil {
-			message, err = nil, panicked(value)
-		}
-		switch {
-		case errors.Is(err, ErrUnknownType):
-			err = fmt.Errorf("message of type %q, serializer %q: %w", typeName, serializer, err)
-		case err != nil:
-			message, err = nil, fmt.Errorf("message of type %q, serializer %q, %d bytes: %w: %w",
-				typeName, serializer, len(payload), ErrBadPayload, err)
-		case message == nil:
-			err = fmt.Errorf("serializer %q returned nil for message type %q: %w", serializer, typeName, ErrBadPayload)
-		}
-	}()
-	return s.Decode(typeName, payload)
+	bug := callback.Run(c.system, "Serializer.Decode", func() { message, err = s.Decode(typeName, payload) })
+	switch err = cmp.Or(bug, err); {
+	case errors.Is(err, ErrUnknownType):
+		return message, fmt.Errorf("message of type %q, serializer %q: %w", typeName, serializer, err)
+	case err != nil:
+		return nil, fmt.Errorf("message of type %q, serializer %q, %d bytes: %w: %w",
+			typeName, serializer, len(payload), ErrBadPayload, err)
+	case message == nil:
+		return nil, fmt.Errorf("serializer %q returned nil for message type %q: %w", serializer, typeName, ErrBadPayload)
+	}
+	return message, nil
 }
 
 // carriedBy gives the message that one of protoactor's cluster was carried by. Whatever a peer has put into that may make
 // protoactor panic.
-func carriedBy(m remote.RootSerialized, name string) (message any, err error) {
-	defer func() {
-		if value := recover(); value != nil {
-			err = panicked(value)
-		}
-		if err != nil {
-			message, err = nil, fmt.Errorf("deserializing message type %q: %w: %w", name, ErrBadPayload, err)
-		}
-	}()
-	return m.Deserialize()
+func (c *Codec) carriedBy(m remote.RootSerialized, name string) (message any, err error) {
+	bug := callback.Run(c.system, "RootSerialized.Deserialize", func() { message, err = m.Deserialize() })
+	if err = cmp.Or(bug, err); err != nil {
+		return nil, fmt.Errorf("deserializing message type %q: %w: %w", name, ErrBadPayload, err)
+	}
+	return message, nil
 }
 
 // lookUp remembers only what exists: a peer cannot fill the cache with names that it makes up.

@@ -47,7 +47,7 @@ func TestBadHeadersAreRefused(t *testing.T) {
 }
 
 func TestCodec(t *testing.T) {
-	c := New(nil, nil)
+	c := New(actor.NewActorSystem(), nil, nil)
 	for range 2 { // looked up, then remembered
 		b, err := proto.Marshal(wrapperspb.String("hello"))
 		require.NoError(t, err)

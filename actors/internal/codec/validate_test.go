@@ -3,6 +3,7 @@ package codec
 import (
 	"testing"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/descriptorpb"
@@ -19,7 +20,7 @@ func TestDecodeValidatesAsProtobufDoes(t *testing.T) {
 		"invalid UTF-8":          {new(wrapperspb.StringValue), "\x0a\x01\xff"},
 	} {
 		require.Error(t, proto.Unmarshal([]byte(c.payload), c.message), name)
-		_, err := New(nil, nil).Decode(string(proto.MessageName(c.message)), []byte(c.payload), false)
+		_, err := New(actor.NewActorSystem(), nil, nil).Decode(string(proto.MessageName(c.message)), []byte(c.payload), false)
 		require.ErrorIs(t, err, ErrBadPayload, name)
 	}
 }

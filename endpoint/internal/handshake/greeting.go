@@ -45,7 +45,7 @@ func (n *Node) sendGreeting(conn rail.Conn) (g Greeting, err error) {
 	case n.TLS == nil:
 		return g, errNoTLS
 	}
-	if g.tls, err = startTLS(securable, n.TLS, false); err != nil {
+	if g.tls, err = n.startTLS(securable, n.TLS, false); err != nil {
 		return g, &tlsError{err}
 	}
 	g.Challenge, err = n.sendChallenge(conn)
@@ -85,7 +85,7 @@ func (n *Node) ReadGreeting(conn rail.Conn, peer string, needTLS bool) (Greeting
 		return Greeting{Challenge: plain}, nil
 	}
 	// TLS is tried even if it was not offered. The offer may have been stripped on its way, and otherwise the peer logs what is wrong.
-	state, err := startTLS(securable, clientConfig(n.TLS, HostOf(peer)), true)
+	state, err := n.startTLS(securable, clientConfig(n.TLS, HostOf(peer)), true)
 	if err != nil && !offered {
 		return Greeting{}, n.refused(plain.GetNode(), wire.RefusalCode_INSECURE,
 			"the peer offers no TLS, which this node requires (set Config.TLS on both)")

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"railyard/endpoint/session"
+	"railyard/internal/callback"
 	"railyard/internal/feature"
 	"railyard/internal/shutdown"
 	"railyard/rail"
@@ -18,6 +19,7 @@ import (
 
 // Node is the local node, as its handshakes present it. Its fields must not change once it is in use.
 type Node struct {
+	System *callback.System
 	// Address is the address in the node's PIDs, and Incarnation identifies this run of its process. Name is for display.
 	Address     string
 	Incarnation wire.NodeID

@@ -1,6 +1,7 @@
 package handshake
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/bits"
@@ -13,6 +14,7 @@ import (
 
 	"railyard/endpoint/internal/admission"
 	"railyard/endpoint/internal/errs"
+	"railyard/internal/callback"
 	"railyard/internal/loglimit"
 	"railyard/internal/shutdown"
 	"railyard/rail"
@@ -76,8 +78,10 @@ const acceptRetry = 50 * time.Millisecond
 // or "" for a wildcard listener.
 func (s *Server) Serve(ctx context.Context, l rail.Listener, device string) {
 	for {
-		conn, err := l.Accept()
-		switch {
+		var conn rail.Conn
+		var err error
+		bug := callback.Run(s.node.System, "Listener.Accept", func() { conn, err = l.Accept() })
+		switch err = cmp.Or(bug, err); {
 		case err == nil && s.admit(conn):
 			s.cfg.Go(func() { s.handle(ctx, conn, device) })
 		case err == nil:

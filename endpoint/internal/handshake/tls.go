@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"railyard/internal/callback"
 	"railyard/rail"
 )
 
@@ -82,9 +83,13 @@ func clientConfig(shared *tls.Config, host string) *tls.Config {
 	return cfg
 }
 
+var errTLSPanicked = errors.New("a callback of Config.TLS has panicked")
+
 // startTLS runs the TLS handshake on a connection.
-func startTLS(conn rail.Securable, cfg *tls.Config, dialer bool) (*tlsState, error) {
-	state, err := conn.Secure(cfg, dialer)
+func (n *Node) startTLS(conn rail.Securable, cfg *tls.Config, dialer bool) (*tlsState, error) {
+	var state tls.ConnectionState
+	err := errTLSPanicked
+	_ = callback.Run(n.System, "Config.TLS", func() { state, err = conn.Secure(cfg, dialer) })
 	if err != nil {
 		linger(conn) // so that the peer gets our alert, and can log the reason
 		return nil, err

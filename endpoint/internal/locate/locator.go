@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"syscall"
 
+	"railyard/internal/callback"
 	"railyard/internal/cause"
 	"railyard/internal/paths"
 	"railyard/rail"
@@ -30,7 +31,8 @@ type Local interface {
 
 // Locator finds nodes. It is safe for concurrent use once its fields are set, all of which are required.
 type Locator struct {
-	Local Local
+	System *callback.System
+	Local  Local
 	// Kinds are the transports, by name.
 	Kinds map[string]rail.Kind
 	Book  *Book
