@@ -1,12 +1,14 @@
 package actors
 
 import (
+	"context"
 	"slices"
 	"strings"
-	"sync"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/actors/internal/spawn"
 	"railyard/endpoint"
 	"railyard/internal/hostapi"
 )
@@ -15,9 +17,10 @@ import (
 
 // spawnedActors are the actors that were spawned for peers, and have yet to stop.
 type spawnedActors struct {
-	node    *Node
-	ids     []string
-	stopped sync.Map // ids; the activator adds them, after their Stopped handlers have run
+	node *Node
+	ids  []string
+	// stuck is set if the activator may be waiting in Shutdown. It is then among the ids, and does not notice that a child has stopped.
+	stuck bool
 	// undecoded has, by id, the messages that would land behind a pill. Later ones are not waited for. A poisoned actor has no entry.
 	undecoded map[string][]undecodedMessages
 }
@@ -27,6 +30,42 @@ type undecodedMessages struct {
 	from   *endpoint.Endpoint
 	target string // the spawned actor, or one of its descendants, such as a group's member
 	newest uint64
+}
+
+// endSpawning waits until the activator has served the requests that have arrived, unless one of its producers or subscribers may be the
+// caller of Shutdown. If ctx has ended, a later step reports that.
+func (n *Node) endSpawning(ctx context.Context) *spawnedActors {
+	for ended := n.activator.End(); ; {
+		select {
+		case <-ended:
+			return &spawnedActors{node: n, ids: n.activator.Children()}
+		case <-ctx.Done():
+			return &spawnedActors{node: n}
+		case <-time.After(part(ctx, 4, callerStall) + time.Millisecond):
+			if n.ending.mayBeCallers(1) {
+				go n.poisonLatecomers(ended, n.activator.Children())
+				return &spawnedActors{node: n, ids: append(n.activator.Children(), spawn.ActivatorID), stuck: true}
+			}
+		}
+	}
+}
+
+// poisonLatecomers poisons the actors that a stuck activator spawns after all.
+func (n *Node) poisonLatecomers(ended <-chan struct{}, earlier []string) {
+	<-ended
+	for _, id := range n.activator.Children() {
+		if !slices.Contains(earlier, id) {
+			n.inlets.PostUser(id, &actor.PoisonPill{})
+		}
+	}
+}
+
+func (s *spawnedActors) lives(id string) bool {
+	if !s.stuck {
+		return s.node.activator.Has(id)
+	}
+	_, registered := s.node.system.ProcessRegistry.GetLocal(id)
+	return registered
 }
 
 // poison poisons each actor for which no message waits to be decoded. The method remaining poisons the others when theirs are delivered.
@@ -40,7 +79,7 @@ func (s *spawnedActors) poison() {
 		}
 	}
 	for _, id := range s.ids {
-		if s.undecoded[id] == nil {
+		if s.undecoded[id] == nil && id != spawn.ActivatorID { // which stops after its last child
 			s.poisonOne(id)
 		}
 	}
@@ -74,7 +113,7 @@ func (s *spawnedActors) awaitDecoding(id string) (messages int) {
 
 func (s *spawnedActors) remaining() (work, actors int) {
 	s.ids = slices.DeleteFunc(s.ids, func(id string) bool {
-		if _, stopped := s.stopped.Load(id); stopped {
+		if !s.lives(id) {
 			return true
 		}
 		work += 1 + s.awaitDecoding(id) + s.node.inlets.Pending(id)

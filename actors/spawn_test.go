@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -118,7 +117,7 @@ func testSpawnWhileTheNodeIsEnding(t *testing.T) {
 	b.sys.Root.Stop(first)
 	next(t, stopped, "its end")
 	second := b.sys.Root.RequestFuture(b.activator.PID, &remote.ActorPidRequest{Name: "me", Kind: "slow"}, patience)
-	b.activator.End(ctx, new(sync.Map))
+	<-b.activator.End()
 	answer, err := second.Result()
 	require.NoError(t, err, "the answer, while the first actor is still ending")
 	_, err = spawn.Result(answer)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,7 +13,6 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint"
-	"railyard/internal/callback"
 	"railyard/internal/local"
 	"railyard/internal/protoactor"
 )
@@ -41,6 +39,8 @@ type Service struct {
 	node    *Node
 	PID     *actor.PID
 	waiting atomic.Int64 // the requests of peers that have no answer yet
+	// children has the ids of the spawned actors, until their Stopped handlers have run.
+	children sync.Map
 }
 
 // Start spawns the activator.
@@ -94,27 +94,33 @@ type spawnOrigin struct{ peer, sender string }
 
 func (r *spawnRequest) origin() spawnOrigin { return spawnOrigin{r.peer, r.sender.GetId()} }
 
-// endSpawned is the message behind End.
-type endSpawned struct {
-	stopped *sync.Map
-	living  chan []string
+// endSpawned is the message behind End. The activator closes it.
+type endSpawned chan struct{}
+
+// End ends spawning, and returns a channel that is closed when the earlier requests have been served. The activator stops after its last
+// child.
+func (s *Service) End() <-chan struct{} {
+	done := make(endSpawned)
+	if activator, alive := s.node.System.ProcessRegistry.GetLocal(ActivatorID); alive {
+		activator.SendUserMessage(s.PID, done)
+	} else {
+		close(done)
+	}
+	return done
 }
 
-// End ends spawning, and returns the ids of the living children, or nil if ctx ends first. The activator adds each to stopped when it has
-// ended, and stops after the last.
-func (s *Service) End(ctx context.Context, stopped *sync.Map) []string {
-	m := &endSpawned{stopped, make(chan []string, 1)}
-	activator, alive := s.node.System.ProcessRegistry.GetLocal(ActivatorID)
-	if !alive {
-		return nil
+// Children returns the ids of the spawned actors that have yet to finish their stop.
+func (s *Service) Children() (ids []string) {
+	for id := range s.children.Range {
+		ids = append(ids, id.(string))
 	}
-	activator.SendUserMessage(s.PID, m)
-	select {
-	case ids := <-m.living:
-		return ids
-	case <-ctx.Done():
-		return nil
-	}
+	return ids
+}
+
+// Has reports whether an id is among the Children.
+func (s *Service) Has(id string) bool {
+	_, ok := s.children.Load(id)
+	return ok
 }
 
 // activator spawns actors for peers. They are its children.
@@ -125,15 +131,12 @@ func (s *Service) End(ctx context.Context, stopped *sync.Map) []string {
 // request for such a name waits for the Terminated.
 type activator struct {
 	*Service
-	living  map[string]*spawnedChild      // by id, until their Terminated arrives
-	owed    map[spawnOrigin]*spawnedChild // those that a cancel would stop
-	linked  linkedChildren
-	later   []*spawnRequest // wait for a Terminated
-	stopped *sync.Map       // nil until endSpawned
+	living map[string]*spawnedChild      // by id, until their Terminated arrives
+	owed   map[spawnOrigin]*spawnedChild // those that a cancel would stop
+	linked linkedChildren
+	later  []*spawnRequest // wait for a Terminated
+	ended  bool            // by endSpawned: no more may be spawned
 }
-
-// ended reports whether Shutdown has taken the list of children, so that no more may be spawned.
-func (a *activator) ended() bool { return a.stopped != nil }
 
 type spawnedChild struct {
 	pid      *actor.PID
@@ -149,9 +152,9 @@ func (a *activator) Receive(ctx actor.Context) {
 		a.serve(ctx, m)
 	case *remote.ActorPidRequest:
 		a.serve(ctx, &spawnRequest{ActorPidRequest: m, sender: ctx.Sender()})
-	case *endSpawned:
-		a.stopped = m.stopped
-		m.living <- slices.Collect(maps.Keys(a.living))
+	case endSpawned:
+		a.ended = true
+		close(m)
 		a.waiting.Add(2 * maxSpawning) // peers are refused before they come here
 		a.serveLater(ctx)
 		a.endIfAlone(ctx)
@@ -165,21 +168,19 @@ func (a *activator) Receive(ctx actor.Context) {
 			a.linked.remove(child)
 		}
 		delete(a.living, m.Who.Id)
-		if a.ended() {
-			a.stopped.Store(m.Who.Id, nil)
-		}
+		a.children.Delete(m.Who.Id)
 		a.serveLater(ctx)
 		a.endIfAlone(ctx)
 	}
 }
 
-// HandleFailure implements actor.SupervisorStrategy. A subscriber's panic must not restart the activator, which would stop all children.
+// HandleFailure implements actor.SupervisorStrategy. It is the default, under a name that Shutdown finds among a subscriber's callers.
 func (*activator) HandleFailure(system *actor.ActorSystem, s actor.Supervisor, child *actor.PID, rs *actor.RestartStatistics, why, m any) {
-	actor.DefaultSupervisorStrategy().HandleFailure(callback.Guarded(system), s, child, rs, why, m)
+	actor.DefaultSupervisorStrategy().HandleFailure(system, s, child, rs, why, m)
 }
 
 func (a *activator) endIfAlone(ctx actor.Context) {
-	if a.ended() && len(a.living) == 0 {
+	if a.ended && len(a.living) == 0 {
 		ctx.Stop(ctx.Self())
 	}
 }
@@ -193,7 +194,7 @@ func (a *activator) serve(ctx actor.Context, r *spawnRequest) {
 	}
 	id := ctx.Self().Id + "/" + spawnedPrefix + r.GetName()
 	child := a.living[id]
-	if child == nil || a.ended() {
+	if child == nil || a.ended {
 		a.respond(ctx, r, a.spawn(ctx, r))
 	} else if _, lives := ctx.ActorSystem().ProcessRegistry.GetLocal(id); lives && !child.canceled {
 		a.release(child) // a second caller now relies on it
@@ -262,7 +263,7 @@ func (a *activator) spawn(ctx actor.Context, request *spawnRequest) *remote.Acto
 	switch {
 	case !known:
 		return noActor(remote.ResponseStatusCodeERROR.ToInt32())
-	case a.ended(), len(a.living) >= a.node.MaxSpawned:
+	case a.ended, len(a.living) >= a.node.MaxSpawned:
 		return noActor(statusTooMany)
 	case len(name) > MaxName:
 		return noActor(statusFailed)
@@ -278,6 +279,7 @@ func (a *activator) spawn(ctx actor.Context, request *spawnRequest) *remote.Acto
 		child := &spawnedChild{pid: pid, origin: request.origin(), link: request.link}
 		a.living[pid.Id], a.owed[child.origin] = child, child
 		a.linked.add(child)
+		a.children.Store(pid.Id, nil)
 		return &remote.ActorPidResponse{Pid: a.node.Outward(pid)}
 	case errors.Is(err, actor.ErrNameExists):
 		return a.taken(pid)
