@@ -62,7 +62,7 @@ type task struct {
 type taskKey struct{}
 
 func startTask(c actor.Context, work func(context.Context), then func()) {
-	ctx, cancel := Context(c)
+	ctx, cancel := requestContext(c)
 	c = withoutCancelable(c)
 	t := &task{actor: c}
 	var panicked any

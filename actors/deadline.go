@@ -24,6 +24,14 @@ func Deadline(c actor.Context) (time.Time, bool) { return codec.Deadline(c.Messa
 // Context returns a context that ends at the [Deadline] of the current message, if it has one. Use it for the calls, puts and gets that
 // serve the request. If c is from [Cancelable], it also ends when the caller cancels or is lost.
 func Context(c actor.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := requestContext(c)
+	return context.WithValue(ctx, requestKey{}, ctx), cancel
+}
+
+// requestKey leads from a context that is derived from a result of Context to the context of that request.
+type requestKey struct{}
+
+func requestContext(c actor.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := deadlineContext(c)
 	if _, optedIn := c.(cancelable); !optedIn || !isFuture(c.Sender().GetId()) || NodeOf(c) == nil {
 		return ctx, cancel

@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"runtime"
@@ -63,6 +64,7 @@ func (n *Node) noteEarlyActors() {
 	early := make(map[string]bool)
 	for id := range protoactor.Actors(n.system) {
 		early[id] = true
+		early[strings.TrimSuffix(id, "/router")] = true // a router is no actor, but has one
 	}
 	n.records.mistakes.early = early
 }
@@ -103,7 +105,10 @@ func (n *Node) warnOfSecondReply(message any) {
 }
 
 // warnOfCallInReceive follows a call's timeout, in the caller's goroutine.
-func (n *Node) warnOfCallInReceive(to *actor.PID) {
+func (n *Node) warnOfCallInReceive(ctx context.Context, to *actor.PID) {
+	if request, ok := ctx.Value(requestKey{}).(context.Context); ok && request.Err() != nil { // the actor's own caller has given up
+		return
+	}
 	var stack [64]uintptr
 	frames := runtime.CallersFrames(stack[:runtime.Callers(1, stack[:])])
 	var place string
