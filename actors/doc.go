@@ -68,8 +68,6 @@
 //
 // # Callbacks
 //
-// Serializers, [Config.Authorize], the root context's sender middleware, and subscribers to refused messages normally run in a
-// connection's reader, and must not block. For a message of over 32 KiB that is slow to decode, and those behind it, they run in another
-// goroutine. Either way, a message counts as delivered only once it is decoded and in its mailbox. Mailboxes, dispatchers and routers may
-// block.
+// docs/reference/callbacks.md says where each callback runs, what waits while it blocks, and what its panic does. The root context's sender
+// middleware runs where a serializer's Decode does. A message counts as delivered only once it is decoded and in its mailbox.
 package actors
