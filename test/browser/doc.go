@@ -8,6 +8,8 @@
 //
 // The actors: the first screen of a node with 200 peers and 10,000 actors names the one that is stuck, and the peer that feeds it.
 //
+// The cluster: a member of a real cluster joins, falls silent and is removed. Addresses and kinds stay text.
+//
 // With --page it looks at any node's page.
 //
 // Everywhere: no error on the console, no request to anybody else, nothing wider than a phone, and no serious fault that axe-core

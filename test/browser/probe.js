@@ -100,5 +100,8 @@ globalThis.probe = (() => {
   const faults = async () => (await axe.run(document, {resultTypes: ['violations']})).violations.map(v =>
     ({id: v.id, impact: v.impact, help: v.help, where: v.nodes.map(n => `${n.target}: ${n.failureSummary}`).slice(0, 3)}));
 
-  return {rails, promise, center, pictures, pace, carried, frames, drawings, answers, wide, faults, drawn, where};
+  // rows are the texts of a table's cells.
+  const rows = table => all(table + ' tbody tr').map(tr => [...tr.cells].map(td => td.textContent));
+
+  return {rows, rails, promise, center, pictures, pace, carried, frames, drawings, answers, wide, faults, drawn, where};
 })();

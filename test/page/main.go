@@ -21,6 +21,8 @@ type options struct {
 	token        string
 	real         bool
 	actors       int
+	members      int
+	cluster      bool
 }
 
 func main() {
@@ -31,10 +33,15 @@ func main() {
 	flag.StringVar(&o.token, "token", "", "token that the page requires")
 	flag.BoolVar(&o.real, "real", false, "run a real node, with its peers in a second process")
 	flag.IntVar(&o.actors, "actors", 0, "with --real: actors that the peers call; one more is stuck")
+	flag.IntVar(&o.members, "members", 0, "without --real: members of the node's cluster, none or at least two")
+	flag.BoolVar(&o.cluster, "cluster", false, "run a real cluster; at the first line of input a member joins, and at the second it dies")
 	flag.Parse()
 	do := serveSynthetic
 	if o.real {
 		do = serveReal
+	}
+	if o.cluster {
+		do = serveCluster
 	}
 	if err := do(o); err != nil {
 		fmt.Fprintln(os.Stderr, "page:", err)
@@ -44,7 +51,7 @@ func main() {
 
 // serveSynthetic serves the page with synthetic figures.
 func serveSynthetic(o options) error {
-	m := synthetic{peers: o.peers, rails: o.rails, began: time.Now()}
+	m := synthetic{peers: o.peers, rails: o.rails, members: o.members, began: time.Now()}
 	events := rail.NewEvents()
 	defer events.Close()
 	page, err := admin.Start(admin.Config{Address: "127.0.0.1:0", Token: o.token, Look: m.snapshot, Events: events})

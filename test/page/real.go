@@ -23,6 +23,8 @@ var secret = []byte("for the page's test nodes only")
 type peersConfig struct {
 	Target               string
 	Peers, Rails, Actors int
+	// Member makes the process one member of Target's cluster instead.
+	Member bool
 }
 
 // serveReal serves a real node's page. The peers run in another process, so that this one's CPU time is the node's alone.
@@ -37,7 +39,8 @@ func serveReal(o options) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), connectTimeout)
 	defer cancel()
-	peers, err := nodeproc.Start(ctx, peersConfig{node.Address(), o.peers, o.rails, o.actors}, nodeproc.Options{})
+	config := peersConfig{Target: node.Address(), Peers: o.peers, Rails: o.rails, Actors: o.actors}
+	peers, err := nodeproc.Start(ctx, config, nodeproc.Options{})
 	if err != nil {
 		return err
 	}
@@ -69,8 +72,15 @@ func awaitRails(ctx context.Context, node *actors.Node, want int) error {
 	}
 }
 
-// startPeers runs in the second process. It has many nodes, so it reports no address.
+// startPeers runs in the second process. It reports an address only if it has a single node.
 func startPeers(_ *nodeproc.Server, c peersConfig) (string, error) {
+	if c.Member {
+		node, _, err := startMember(c.Target, "")
+		if err != nil {
+			return "", err
+		}
+		return node.Address(), nil
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), connectTimeout)
 	defer cancel()
 	for i := range c.Peers {

@@ -13,8 +13,8 @@ import (
 
 // synthetic generates the snapshots of a node that does not exist.
 type synthetic struct {
-	peers, rails int
-	began        time.Time
+	peers, rails, members int
+	began                 time.Time
 }
 
 func (m *synthetic) snapshot() snapshot.Node {
@@ -44,7 +44,22 @@ func (m *synthetic) snapshot() snapshot.Node {
 		}
 		n.Endpoints = append(n.Endpoints, e)
 	}
+	if m.members > 1 {
+		m.addCluster(&n)
+	}
 	return n
+}
+
+// addCluster adds members and kinds of grains, with names that the page must show as text. The last two members are not up.
+func (m *synthetic) addCluster(n *snapshot.Node) {
+	for i := range m.members {
+		address := fmt.Sprintf("10.0.0.%d:7400", i+1)
+		n.Members = append(n.Members, snapshot.Member{Address: address, ID: address, State: snapshot.MemberUp, Since: m.began})
+	}
+	n.Members[m.members-2].State = snapshot.MemberLeaving
+	n.Members[m.members-1].State = snapshot.MemberSilent
+	n.Members[m.members-1].Address = "<img src=x>\x1b[2J\xff"
+	n.Grains = []snapshot.GrainKind{{Kind: "<script>\u202e\xfe", Running: 1}, {Kind: "<script>\u202e\xff", Running: 2}}
 }
 
 // publishEvents publishes a failure for each rail that is down, and a failure and return for one more.
