@@ -124,10 +124,12 @@ var scenarios = []scenario{
 		}
 	}},
 	{name: "a member leaves", quorum: 1, play: func(p *pair) {
-		p.clusters[1].Shutdown(true)
+		cluster.GetCluster(p.Node(1).System).Shutdown(true)
 		require.NoError(p.t, p.Stop(1))
 	}},
-	{name: "this member leaves, and its node runs on", quorum: 1, play: func(p *pair) { p.clusters[0].Shutdown(true) }},
+	{name: "this member leaves, and its node runs on", quorum: 1, play: func(p *pair) {
+		cluster.GetCluster(p.Node(0).System).Shutdown(true)
+	}},
 	{name: "a member crashes", quorum: 1, fired: "PeerLost MemberRemoved", ongoing: "PeerLost MemberRemoved", play: func(p *pair) { p.Kill(1) }},
 	{name: "a crash takes the quorum", quorum: 2, fired: "PeerLost NoQuorum QuorumLost", ongoing: "PeerLost NoQuorum QuorumLost",
 		play: func(p *pair) { p.Kill(1) }},
@@ -166,12 +168,10 @@ func (s scenario) record(t *testing.T) (scrapes []map[string]float64) {
 		paths, option = withTLSFiles(t)
 		opts = append(opts, option)
 	}
-	var clusters [2]*cluster.Cluster
 	if s.quorum > 0 {
-		opts = append(opts, members(t, s.quorum, &clusters))
+		opts = append(opts, members(t, s.quorum))
 	}
 	p, over := newPair(t, opts...), make(chan struct{})
-	p.clusters = &clusters
 	p.tlsPaths = paths
 	go func() {
 		defer close(over)

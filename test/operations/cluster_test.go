@@ -13,13 +13,12 @@ import (
 	"railyard/discovery"
 )
 
-// members makes each node a member of a cluster with that quorum, and keeps protoactor's clusters by node.
-func members(t require.TestingT, quorum int, clusters *[2]*cluster.Cluster) actorstest.Option {
+// members makes each node a member of a cluster with that quorum.
+func members(t require.TestingT, quorum int) actorstest.Option {
 	return actorstest.Setup(func(n *actorstest.Node) {
 		provider, err := membership.New(n.Node, membership.Config{Seeds: discovery.Static("node0-rail0:7400"), Quorum: quorum})
 		require.NoError(t, err)
 		c := cluster.New(n.System, cluster.Configure("shop", provider, grain.Lookup(n.Node), actors.ClusterRemote(n.Node)))
 		c.StartMember()
-		clusters[n.Index] = c
 	})
 }

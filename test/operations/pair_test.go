@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/asynkron/protoactor-go/cluster"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/types/known/wrapperspb"
@@ -33,8 +32,6 @@ type pair struct {
 	rounds [2]atomic.Int64
 	// tlsPaths are the files of node 0, if it has TLS.
 	tlsPaths actors.TLSPaths
-	// clusters are protoactor's, if the nodes are members of one.
-	clusters *[2]*cluster.Cluster
 
 	mu     sync.Mutex
 	events []rail.Event
