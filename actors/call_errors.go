@@ -26,7 +26,7 @@ func badReply(reason string) error { return rma.Unknown(fmt.Errorf("%w: %s", Err
 //
 // A local actor's error arrives as it is, and so does one that is a protobuf message or is in both nodes' [Config.JSONTypes]. Any other
 // arrives as the first 4 KiB of its text. It still matches the sentinels that both nodes have in [Config.Errors], and always
-// rma.ErrOutcomeUnknown, context.Canceled and context.DeadlineExceeded.
+// rma.ErrOutcomeUnknown, context.Canceled and context.DeadlineExceeded. It never matches [ErrOverloaded].
 type ReplyError struct {
 	// Err is the actor's error.
 	Err error
@@ -48,7 +48,7 @@ func resultOf(message any) (reply any, dropped bool, err error) {
 	case *callFailure:
 		return nil, m.kind == failureRefused || m.kind == failureUnknown, m.result()
 	case error:
-		return nil, false, &ReplyError{m}
+		return nil, false, replyError(m)
 	}
 	return message, false, nil
 }
@@ -76,13 +76,15 @@ func (f *callFailure) result() error {
 	case failureNone:
 		return nil
 	case failureAnswered:
-		return &ReplyError{f.err}
+		return replyError(f.err)
 	case failureUnknown:
 		return rma.Unknown(f.err)
 	case failureRefused:
 		refusal := &RefusedError{Peer: f.peer, Reason: f.err.Error()}
 		if i := slices.IndexFunc(refusals, func(kind error) bool { return errors.Is(f.err, kind) }); i >= 0 {
 			refusal.kind = refusals[i]
+		} else if errors.Is(f.err, ErrOverloaded) {
+			return ErrOverloaded
 		}
 		return cause.Mark(refusal, actor.ErrDeadLetter)
 	default:
@@ -118,6 +120,7 @@ var (
 	}
 	refusalSentinels = map[string]error{
 		"type": ErrUnknownType, "payload": ErrBadPayload, "headers": ErrBadHeaders, "reserved": ErrReserved, "denied": ErrNotAllowed,
+		"overloaded": ErrOverloaded,
 	}
 )
 

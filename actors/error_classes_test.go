@@ -201,6 +201,16 @@ var documentedErrors = map[string]documented{
 		return s.undelivered(s.sink, marked)
 	}},
 	"rma.ErrWindowFull": {err: rma.ErrWindowFull, provoke: func(s *scene) error { return s.undelivered(s.blocked(), marked) }},
+	"actors.ErrOverloaded": {err: actors.ErrOverloaded, provoke: func(s *scene) error {
+		pid := s.b.PID(s.b.System.Root.Spawn(front(func(c actor.Context) {
+			time.Sleep(time.Second)
+			if c.Sender() != nil {
+				s.runs.Add(1)
+			}
+		}).Configure(actors.ShedAfter(time.Millisecond))).Id)
+		s.a.System.Root.Send(pid, []byte{1})
+		return errorOf(s.a.Ask(within(s.t, time.Minute), pid, []byte{1}))
+	}},
 	"actors.ErrOverflow": {err: actors.ErrOverflow, provoke: func(s *scene) error {
 		s.b.System.Root.Send(serving(s.a, stuck(s.t)), marked) // a may now be part of a wait cycle
 		return s.undelivered(s.blocked(), marked)

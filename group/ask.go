@@ -125,7 +125,8 @@ func ask[R any](ctx context.Context, g *Group, in *incarnation, request any) (R,
 
 // AskOne calls the live member with the fewest open calls of this group, and one without a working rail only as a last resort. Equally busy
 // members take turns. If the call did not run, it tries the next, so it runs at most once. While no member is live it waits for one,
-// unless all have failed. Its errors are those of actors.Node.Ask, [ErrNotLive] and [ErrStopped].
+// unless all have failed. Its errors are those of actors.Node.Ask, [ErrNotLive] and [ErrStopped]. It returns actors.ErrOverloaded
+// at once, since a second attempt would add to the overload.
 func AskOne[R any](ctx context.Context, g *Group, request any) (reply R, err error) {
 	var answered *actors.ReplyError
 	var refused *actors.RefusedError
@@ -136,7 +137,8 @@ func AskOne[R any](ctx context.Context, g *Group, request any) (reply R, err err
 		case in != nil:
 			tried[in] = true
 			reply, err = ask[R](ctx, g, in, request)
-			if err == nil || errors.Is(err, rma.ErrOutcomeUnknown) || errors.As(err, &answered) || ctx.Err() != nil {
+			ran := err == nil || errors.Is(err, rma.ErrOutcomeUnknown) || errors.As(err, &answered)
+			if ran || errors.Is(err, actors.ErrOverloaded) || ctx.Err() != nil {
 				return reply, err
 			}
 		case g.Err() != nil:

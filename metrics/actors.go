@@ -16,6 +16,7 @@ var (
 	backlogSender   = describe("railyard_actor_backlog_peer_messages",
 		"Unprocessed messages of those actors, for the three peers that have sent the most.", "actor", "peer")
 	restarts = describe("railyard_actor_restarts_total", "Restarts of the application's actors by their supervisors.")
+	shed     = describe("railyard_calls_shed_total", "Calls that this node's actors have refused, because they had waited too long.")
 	lost     = describe("railyard_messages_lost_total", "Messages to and from other nodes that did not reach their actor.", "cause")
 
 	callTime = describe("railyard_call_seconds", "Latency of calls and futures to other nodes, as their callers saw it, in seconds.")
@@ -39,6 +40,7 @@ func label(text string) string { return strings.ToValidUTF8(text, "?") }
 func (s scrape) actors(a *snapshot.Actors) {
 	s.gauge(backlogged, float64(a.Backlogged))
 	s.counter(restarts, a.Restarted)
+	s.counter(shed, a.Shed)
 	for cause, n := range a.Lost {
 		s.counter(lost, n, string(cause))
 	}

@@ -62,7 +62,7 @@ var (
 
 var described = []*prometheus.Desc{buildInfo, startTime, messages, copies, total, ended, putTime, getTime, sendTime, regions, regionsLimit,
 	overloaded, memoryLimit, memoryUsed, memoryPromised, memoryWaiting, memoryPaused, memoryHolder,
-	backlogged, backlogAge, backlogMessages, backlogRate, backlogSender, restarts, lost,
+	backlogged, backlogAge, backlogMessages, backlogRate, backlogSender, restarts, shed, lost,
 	callTime, peerCalls, peerUnanswered, peerCallsOpen, peerCallTime, peerCallSlowest, peerInfo,
 	rdmaRegistrations, rdmaPinned, rdmaFailures, rdmaPayload, rdmaCopied, rdmaKeysRefused,
 	certificateExpiry, certificateStatus, certificateReload,

@@ -14,6 +14,9 @@ type Actors struct {
 	// Restarted counts how often a supervisor has restarted an actor of the application. Restarts is limited and ordered like Losses.
 	Restarted uint64    `json:"restarted"`
 	Restarts  []Restart `json:"restarts"`
+	// Shed counts the calls that actors with actors.ShedAfter have refused. Overloads is limited and ordered like Losses.
+	Shed      uint64     `json:"shed,omitempty"`
+	Overloads []Overload `json:"overloads,omitempty"`
 }
 
 // Backlog is what one local actor has yet to process. Only actors that have unprocessed messages from other nodes are reported.
@@ -84,10 +87,18 @@ type Restart struct {
 	Reason string    `json:"reason"`
 }
 
+// Overload counts the calls that one local actor has refused, because they had waited too long.
+type Overload struct {
+	Actor string `json:"actor"`
+	Count uint64 `json:"count"`
+	// Last is the time of the latest refusal.
+	Last time.Time `json:"last"`
+}
+
 // Problem is something that needs an operator's attention now.
 type Problem struct {
-	// Kind is "peer", "rail", "certificate", "loss", "backlog", "memory", "overload", "restart", "call" or "cluster". Later releases may
-	// add values.
+	// Kind is "peer", "rail", "certificate", "loss", "backlog", "memory", "overload", "shed", "restart", "call" or "cluster". Later
+	// releases may add values.
 	Kind string `json:"kind"`
 	// Critical means that a peer is cut off or messages are being lost, and not only that something is slow or at risk.
 	Critical bool `json:"critical"`

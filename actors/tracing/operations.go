@@ -18,7 +18,8 @@ import (
 // passes that on to the called or notified actor.
 //
 // A span is named "put", "get", or "call" with the request's type. It has the attributes railyard.node, and railyard.actor or
-// railyard.bytes. That of a failed operation has the error, and railyard.outcome: "unknown", "answered" for an actor's error, or "failed".
+// railyard.bytes. That of a failed operation has the error, and railyard.outcome: "unknown", "answered" for an actor's error,
+// "overloaded" for actors.ErrOverloaded, or "failed".
 func (t Tracing) Operations(tracer trace.Tracer) actors.Tracer {
 	return func(ctx context.Context, op actors.Operation) (map[string]string, func(error)) {
 		if !trace.SpanContextFromContext(ctx).IsValid() {
@@ -49,6 +50,8 @@ func outcome(err error) string {
 		return "unknown"
 	case errors.As(err, &answered):
 		return "answered"
+	case errors.Is(err, actors.ErrOverloaded):
+		return "overloaded"
 	}
 	return "failed"
 }

@@ -93,3 +93,23 @@ func traceOperations(t *testing.T, target int) {
 		"root > put 8", "put > []uint8", "root > get 5", "root > get 9 failed",
 	}, describe(t, spans.GetSpans(), b.Address()))
 }
+
+func TestASpanShowsARefusal(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		spans := tracetest.NewInMemoryExporter()
+		tracer := sdk.NewTracerProvider(sdk.WithSyncer(spans)).Tracer("test")
+		c := actorstest.New(t, 2, actorstest.Configure(func(_ int, c *actors.Config) { c.Tracer = tracing.New(nil).Operations(tracer) }))
+		slowStart := func(ctx actor.Context) {
+			if _, ok := ctx.Message().(*actor.Started); ok {
+				time.Sleep(time.Second)
+			}
+		}
+		_, err := c.Node(1).System.Root.SpawnNamed(actor.PropsFromFunc(slowStart, actors.ShedAfter(time.Millisecond)), "x")
+		require.NoError(t, err)
+		ctx, root := tracer.Start(t.Context(), "root")
+		_, err = c.Node(0).Ask(ctx, c.Node(1).PID("x"), []byte("late"))
+		require.ErrorIs(t, err, actors.ErrOverloaded)
+		root.End()
+		require.Equal(t, []string{"root > call []uint8 x overloaded", " > root"}, describe(t, spans.GetSpans(), c.Node(1).Address()))
+	})
+}

@@ -1,4 +1,4 @@
-// The node's overall state, and the tables of actors: backlogs, lost messages and restarts.
+// The node's overall state, and the tables of actors: backlogs, lost messages, refused calls and restarts.
 
 import {Table, say, detailCell, stateCell} from '/table.js';
 import {bytes, count, nanos, perSecond, clock} from '/format.js';
@@ -7,7 +7,7 @@ const $ = id => document.getElementById(id);
 
 // sections has the heading that explains each kind of problem.
 const sections = {backlog: 'h-actors', loss: 'h-actors', restart: 'h-actors', memory: 'h-actors', call: 'h-calls', peer: 'h-picture', rail: 'h-picture',
-  cluster: 'h-cluster'};
+  cluster: 'h-cluster', shed: 'h-actors'};
 
 // drawState shows the problems that the node reports, and returns a word for them.
 export function drawState(problems) {
@@ -29,6 +29,7 @@ export function drawState(problems) {
 export class Actors {
   #backlogs;
   #losses;
+  #overloads;
   #restarts;
 
   // named returns a peer's name for its address.
@@ -48,6 +49,9 @@ export class Actors {
       {name: 'Peer', cell: l => `${l.inbound ? 'from' : 'to'} ${named(l.peer)}`},
       {name: 'Cause', wide: true, cell: l => l.cause, draw: (td, l) => detailCell(td, l.cause.replaceAll('_', ' '), l.error ?? '')},
     ]);
+    this.#overloads = new Table($('overloads'), 'Calls that overloaded actors have refused in the last ten minutes', [
+      actor, {name: 'Refused calls', number: true, cell: o => count(o.count)}, {name: 'Last', cell: o => clock(o.last)},
+    ]);
     this.#restarts = new Table($('restarts'), 'Restarts of the last ten minutes', [
       actor, {name: 'Restarts', number: true, cell: r => count(r.count)}, {name: 'Last', cell: r => clock(r.last)},
       {name: 'Reason', wide: true, cell: r => r.reason},
@@ -58,10 +62,11 @@ export class Actors {
     const a = node.actors ?? {}, m = node.memory;
     const lost = Object.values(a.lost ?? {}).reduce((sum, n) => sum + n, 0);
     say($('actor-facts'), `Backlogs: ${count(a.backlogged ?? 0)}` + (m ? ` · memory: ${bytes(m.messages + m.streams)} of ${bytes(m.limit)}` : '') +
-      ` · lost messages: ${count(lost)} · restarts: ${count(a.restarted ?? 0)}`);
+      ` · lost messages: ${count(lost)} · refused calls: ${count(a.shed ?? 0)} · restarts: ${count(a.restarted ?? 0)}`);
     for (const [id, table, rows, key] of [
       ['backlogs', this.#backlogs, a.backlogs, b => 'actor ' + b.actor],
       ['losses', this.#losses, a.losses, l => [l.actor, l.peer, l.inbound, l.cause].join('|')],
+      ['overloads', this.#overloads, a.overloads, o => 'actor ' + o.actor],
       ['restarts', this.#restarts, a.restarts, r => 'actor ' + r.actor],
     ]) {
       $(id).parentNode.hidden = !rows?.length;

@@ -57,3 +57,19 @@ func (c corrected) Is(target error) bool {
 
 // As serves errors.As.
 func (c corrected) As(target any) bool { return errors.As(c.err, target) }
+
+// Without returns an error that has the text of err, and matches all that err does except kind.
+func Without(err, kind error) error { return &excepted{err, kind} }
+
+// excepted has no Unwrap either.
+type excepted struct{ err, kind error }
+
+func (e *excepted) Error() string { return e.err.Error() }
+
+// Is serves errors.Is.
+func (e *excepted) Is(target error) bool {
+	return !errors.Is(e.kind, target) && errors.Is(e.err, target)
+}
+
+// As serves errors.As.
+func (e *excepted) As(target any) bool { return errors.As(e.err, target) }

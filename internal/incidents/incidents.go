@@ -1,4 +1,4 @@
-// Package incidents counts a node's lost messages and restarted actors, and logs losses and panics.
+// Package incidents counts a node's lost messages, shed calls and restarted actors, and logs losses, overloads and panics.
 //
 // Owner: a node owns one Log. Its tables have a fixed size, and its timer runs only for a minute after an incident.
 package incidents
@@ -70,6 +70,8 @@ type Log struct {
 	restarts  tally[string]
 	panicked  uint64
 	panics    tally[panicKind]
+	shed      uint64
+	overloads tally[string]
 	summary   summary
 }
 
@@ -77,6 +79,7 @@ type Log struct {
 func New(log *zap.Logger) *Log {
 	l := &Log{log: log, lost: make(map[snapshot.LossCause]uint64), losses: make(tally[Loss]), restarts: make(tally[string])}
 	l.panics = make(tally[panicKind])
+	l.overloads = make(tally[string])
 	for cause := range warnings { // an alert cannot see the first value of a series
 		l.lost[cause] = 0
 	}
@@ -148,7 +151,7 @@ func (l *Log) setText(e *entry, text string) {
 	e.text = text
 }
 
-// Report returns the losses and the restarts.
+// Report returns the losses, the restarts and the overloads.
 func (l *Log) Report() snapshot.Actors {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -162,6 +165,11 @@ func (l *Log) Report() snapshot.Actors {
 	for _, actor := range l.restarts.worst(now) {
 		e := l.restarts[actor]
 		a.Restarts = append(a.Restarts, snapshot.Restart{Actor: actor, Count: e.count, Last: e.last, Reason: e.text})
+	}
+	a.Shed = l.shed
+	for _, actor := range l.overloads.worst(now) {
+		e := l.overloads[actor]
+		a.Overloads = append(a.Overloads, snapshot.Overload{Actor: actor, Count: e.count, Last: e.last})
 	}
 	return a
 }

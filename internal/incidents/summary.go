@@ -32,6 +32,7 @@ func (l *Log) summarize() {
 	l.mu.Lock()
 	losses := l.losses.takeUnlogged(time.Now())
 	panics := l.panics.takeUnlogged(time.Now())
+	overloads := l.overloads.takeUnlogged(time.Now())
 	mixed := l.summary.mixed
 	total := l.lostTotal
 	l.summary = summary{closed: l.summary.closed}
@@ -41,6 +42,9 @@ func (l *Log) summarize() {
 	}
 	if mixed {
 		l.log.Warn("messages lost since the node started, for all actors", zap.Uint64("count", total))
+	}
+	for _, r := range overloads {
+		l.logShed(r.key, r.count)
 	}
 	for _, r := range panics {
 		l.log.Error(r.key.lines.repeated,

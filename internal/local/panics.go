@@ -7,10 +7,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 )
 
-// OnPanic is called in the goroutine of an actor with hooks, while its panic is being recovered. Package actors sets it when it is
-// initialized.
-var OnPanic = func(*actor.ActorSystem, string, any) {}
-
 // panics keeps an actor's panic from being reported twice.
 type panics struct {
 	reported atomic.Bool // the latest was, and its supervisor has yet to decide
@@ -19,7 +15,7 @@ type panics struct {
 
 func (l *Life) reportPanic(value any) {
 	if !l.panics.repeated {
-		OnPanic(l.System, l.Self.Id, value)
+		Incidents.Panicked(l.System, l.Self.Id, value)
 	}
 	l.panics.repeated = false
 	l.panics.reported.Store(true)
@@ -35,7 +31,7 @@ func TracePanics(id string, process actor.Process) {
 	}
 }
 
-// PanicReported follows a supervisor's decision, and reports whether OnPanic has had the panic. It gives the actor hooks for the next one.
+// PanicReported follows a supervisor's decision, and reports whether Incidents has had the panic. It gives the actor hooks for the next one.
 func PanicReported(process actor.Process) bool {
 	l := follow(process)
 	return l != nil && l.panics.reported.Swap(false)

@@ -2,9 +2,11 @@ package local
 
 import (
 	"context"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/internal/peerclock"
 	"railyard/internal/protoactor"
 )
 
@@ -18,6 +20,9 @@ type Request interface {
 	Routed(mark int32)
 	Pass()
 	Drop(cause error)
+	Queue(at peerclock.Time)
+	Overdue(now peerclock.Time, limit time.Duration) bool
+	Shed()
 	// Caller returns the caller's context while a router sends the request in the caller's goroutine, and otherwise nil. wait reports
 	// whether that goroutine may block.
 	Caller() (ctx context.Context, wait bool)
@@ -91,6 +96,7 @@ func (l *Life) Sending(c actor.SenderContext, to *actor.PID, message *actor.Mess
 		return false
 	}
 	request.Pass()
+	request.Queue(peerclock.Now())
 	deliver(c, l.Middleware, to, protoactor.Resolve(c.ActorSystem(), to), message)
 	return true
 }

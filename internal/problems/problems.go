@@ -15,7 +15,7 @@ import (
 const (
 	// slow is the age of a backlog, and the latency of a call, from which either is a problem.
 	slow = time.Second
-	// ongoing is how long a loss or a restart stays a problem.
+	// ongoing is how long a loss, a refusal or a restart stays a problem.
 	ongoing = time.Minute
 	// perKind limits the problems of one kind. The snapshot has the others.
 	perKind = 2
@@ -39,6 +39,7 @@ func Of(n *snapshot.Node) []snapshot.Problem {
 	f.losses()
 	f.peers()
 	f.memory()
+	f.shed()
 	f.restarts()
 	f.calls()
 	f.certificates()
@@ -148,6 +149,14 @@ func (f *finder) memory() {
 	if m.PausedActors > 0 && len(m.Actors) > 0 {
 		f.add("memory", false, "Actor %s holds its share of the memory (%s), so its senders wait.",
 			m.Actors[0].Name, size(m.Actors[0].Bytes))
+	}
+}
+
+func (f *finder) shed() {
+	for _, o := range f.Actors.Overloads {
+		if f.At.Sub(o.Last) < ongoing {
+			f.add("shed", false, "Actor %s is overloaded, and has refused %s.", o.Actor, plural(o.Count, "call"))
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"sync"
 	"sync/atomic"
+	"time"
 	"unsafe"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -48,6 +49,8 @@ type Tap struct {
 
 	// Middleware is the actor's own sender middleware, or nil.
 	Middleware actor.SenderFunc
+	// WaitLimit is that of WithWaitLimit, or 0.
+	WaitLimit time.Duration
 }
 
 // Base implements Hooks.
@@ -106,6 +109,7 @@ func attach(h Hooks, invoker actor.MessageInvoker) {
 		h.Restarted()
 		return produce(system)
 	}
+	t.WaitLimit = waitLimitOf(*l.dispatcher.of(props))
 	*l.dispatcher.of(props), t.Middleware = (*tapped)(nil), *l.sender.of(props)
 	if t.Middleware == nil && *l.receiver.of(props) == nil && *l.decorator.of(props) == nil {
 		t.decorate = func(actor.Context) actor.Context { return &t.context }

@@ -25,6 +25,7 @@ func (t *tab) namesTheActor() error {
 	const text = `document.querySelector('#restarts').textContent.includes('<script>') && !document.querySelector('main img, main script')`
 	return errors.Join(
 		t.await("the first screen names the actor and its peer", named), t.await("names and errors stay text", text),
+		t.await("a refused call is counted", `/^prices<img src=x>.*,1,/.test(probe.rows('#overloads').join())`),
 		t.await("the slow call is explained", `/peer-123.*at the target/.test(document.querySelector('#calls').textContent)`),
 		t.size(390, 844, 2), t.await("so does a phone's first screen", named))
 }

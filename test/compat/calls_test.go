@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"path/filepath"
 	"testing"
 )
 
@@ -10,5 +11,15 @@ func TestCallsToOldPeers(t *testing.T) {
 		caller := current.build(t, "./test/compat/testdata/caller/main.go") // first, because a started process has a time limit
 		old := start(t, ".", release.build(t, "peer"), "127.0.0.1:0")
 		t.Log(run(t, current.dir, caller, old.ask("address")))
+	})
+}
+
+// A caller of any release learns at once that an overloaded actor has not run its request.
+func TestOldCallersOfAnOverloadedActor(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, release *tree) {
+		caller := release.build(t, filepath.Join(current.dir, "test/compat/testdata/refused/refused.go"))
+		server := start(t, ".", current.build(t, "./test/compat/testdata/overloaded/overloaded.go"))
+		t.Log(run(t, release.dir, caller, server.ask("address")))
+		server.ask("still running")
 	})
 }

@@ -259,3 +259,24 @@ func TestRestartsOfActorsAreCountedButNotThoseOfRails(t *testing.T) {
 		assert.Equal(t, "Actor parser has had 3 restarts: out of <b>range</b>", state(p.Node(0)))
 	})
 }
+
+func TestRefusedCallsAreCountedAndNameTheirActor(t *testing.T) {
+	virtual(t, "overload", func(t *testing.T) {
+		x, export := newExporter(t)
+		logs, logger := logged(0)
+		p := newPair(t, export, logger)
+		serve(t, p.Node(0), "prices", 200*time.Millisecond, actors.ShedAfter(time.Millisecond))
+		for range 100 {
+			p.send(1, "prices", 1, 1)
+			require.ErrorIs(t, callers["call"](p.Node(1), p.Node(0).PID("prices"), []byte{1}, time.Minute), actors.ErrOverloaded)
+		}
+		x.equal(t, map[string]float64{"calls_shed_total": 100, "messages_lost_total": 0})
+		assert.Equal(t, "Actor prices is overloaded, and has refused 100 calls.", state(p.Node(0)))
+		require.Equal(t, 1, logs.Len())
+
+		time.Sleep(5 * time.Minute)
+		assert.Empty(t, state(p.Node(0)))
+		require.Equal(t, 2, logs.Len(), "the first at once, and the count after a minute")
+		assert.Subset(t, logs.All()[1].ContextMap(), map[string]any{"actor": "prices", "count": uint64(100)})
+	})
+}

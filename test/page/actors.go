@@ -2,7 +2,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -39,6 +41,20 @@ func spawnActors(system *actor.ActorSystem, count int) error {
 	}), "parser"), 1)
 	_, err := system.Root.SpawnNamed(actor.PropsFromFunc(stuck), stuckActor)
 	return err
+}
+
+// overload has an actor refuse a call.
+func overload(node *actors.Node, system *actor.ActorSystem) error {
+	slowStart := func(c actor.Context) {
+		if _, ok := c.Message().(*actor.Started); ok {
+			time.Sleep(time.Millisecond)
+		}
+	}
+	pid := system.Root.SpawnPrefix(actor.PropsFromFunc(slowStart, actors.ShedAfter(time.Nanosecond)), "prices<img src=x>")
+	if _, err := node.Ask(context.Background(), pid, 1); !errors.Is(err, actors.ErrOverloaded) {
+		return fmt.Errorf("the call was not refused: %w", err)
+	}
+	return nil
 }
 
 // feed has peer i send to its share of the actors.

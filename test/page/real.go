@@ -37,6 +37,11 @@ func serveReal(o options) error {
 	if err := spawnActors(system, o.actors); err != nil {
 		return err
 	}
+	if o.actors > 0 {
+		if err := overload(node, system); err != nil {
+			return err
+		}
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), connectTimeout)
 	defer cancel()
 	config := peersConfig{Target: node.Address(), Peers: o.peers, Rails: o.rails, Actors: o.actors}

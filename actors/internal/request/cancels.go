@@ -39,6 +39,7 @@ func (r *Request) Cancel(cause error, record func()) iter.Seq2[Carrier, string] 
 	open := !r.ended
 	if open {
 		r.ended = true
+		r.givenUp = true
 		legs = r.legs // they do not change any more
 		record()
 	}

@@ -9,8 +9,9 @@
 //	the caller gives up          unknown
 //	the last copy is dropped     "did not run" if no actor has received any copy, and otherwise unknown
 //
-// A copy is dropped when it cannot be sent, is refused, finds no actor, is still queued when its actor stops, makes its handler panic, or
-// is at a node whose session ends. A copy that an actor keeps is not dropped with that actor, since a goroutine may still reply.
+// A copy is dropped when it cannot be sent, is refused, finds no actor, is still queued when its actor stops, waits too long for an actor
+// that sheds load, makes its handler panic, or is at a node whose session ends. A copy that an actor keeps is not dropped with that actor,
+// since a goroutine may still reply.
 //
 // A node that receives a request has a Request of its own for it, whose result it reports to the caller's node. If it forwards the request
 // to a third node, it announces the new copy, and later reports the loss of that node (see Hops).

@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/internal/cause"
+	"railyard/internal/peerclock"
 	"railyard/rma"
 )
 
@@ -44,18 +45,20 @@ type Request struct {
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
-	ended  bool
-	answer bool  // it has ended with a reply
-	ran    bool  // an actor has received a copy, or may have
-	copies int32 // that may still lead to a reply
-	active int32 // copies in a handler or a router
-	kept   int32 // copies whose handlers have returned without passing them on
-	passes int32 // how often it has been passed on
-	homing int32 // copies announced as returning to this node, less those that have arrived
-	cause  error // why a copy was dropped; one with an unknown outcome takes precedence
-	legs   []leg
-	inline [1]leg
-	left   []string // nodes that have dropped a copy whose announcement has not arrived yet
+	ended   bool
+	answer  bool           // it has ended with a reply
+	givenUp bool           // its caller has ended it
+	ran     bool           // an actor has received a copy, or may have
+	copies  int32          // that may still lead to a reply
+	active  int32          // copies in a handler or a router
+	kept    int32          // copies whose handlers have returned without passing them on
+	passes  int32          // how often it has been passed on
+	homing  int32          // copies announced as returning to this node, less those that have arrived
+	cause   error          // why a copy was dropped; one with an unknown outcome takes precedence
+	queued  peerclock.Time // when the latest copy began to wait for an actor here; 0 if it may not be shed
+	legs    []leg
+	inline  [1]leg
+	left    []string // nodes that have dropped a copy whose announcement has not arrived yet
 }
 
 // Init prepares a request that has one copy.
@@ -81,7 +84,13 @@ func (r *Request) update(change func()) {
 
 // failure classifies a request whose last copy is gone.
 func (r *Request) failure() error {
-	if r.cause == nil || !r.ran || errors.Is(r.cause, rma.ErrOutcomeUnknown) || r.role == Future || r.role == ForeignFuture {
+	if r.cause == nil || !r.ran || errors.Is(r.cause, rma.ErrOutcomeUnknown) {
+		return r.cause
+	}
+	if errors.Is(r.cause, ErrOverloaded) {
+		return rma.Unknown(ErrShedAfterPass)
+	}
+	if r.role == Future || r.role == ForeignFuture {
 		return r.cause
 	}
 	// Only the text: an error such as actor.ErrDeadLetter would invite a retry.
@@ -138,7 +147,12 @@ func (r *Request) Reply(reply any, err error) bool {
 }
 
 // Abandon ends a request that has been sent, because its caller or its node gives up.
-func (r *Request) Abandon(cause error) { r.Reply(nil, rma.Unknown(cause)) }
+func (r *Request) Abandon(cause error) {
+	r.mu.Lock()
+	r.givenUp = r.givenUp || !r.ended
+	r.mu.Unlock()
+	r.Reply(nil, rma.Unknown(cause))
+}
 
 // Close ends the request without telling the waiter, who gets the result in another way. It reports whether the request was open.
 func (r *Request) Close() bool {
@@ -152,7 +166,12 @@ func (r *Request) Close() bool {
 
 // Begin records that a handler has received a copy. Return or Panicked follows.
 func (r *Request) Begin() (mark int32) {
-	r.update(func() { r.ran, r.active, mark = true, r.active+1, r.passes })
+	r.update(func() {
+		r.ran, r.active, mark = true, r.active+1, r.passes
+		if r.copies == 1 { // the handler may name the caller as the sender of other messages, which have not waited
+			r.queued = 0
+		}
+	})
 	return mark
 }
 

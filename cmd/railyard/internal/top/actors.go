@@ -60,7 +60,7 @@ func (d *drawing) sections(list []section) {
 	}
 }
 
-// actors returns the worst backlogs, losses and restarts.
+// actors returns the worst backlogs, losses, overloads and restarts.
 func (d *drawing) actors(f *Frame) (list []section) {
 	a := &f.Node.Actors
 	width := min(max(d.Width-64, 16), 40)
@@ -89,6 +89,12 @@ func (d *drawing) actors(f *Frame) (list []section) {
 			fmt.Sprintf("%s, %s %s  %s", l.Cause, direction, f.name(l.Peer), l.Error)))
 	}
 	list = append(list, section{heading: fmt.Sprintf(incidentRow, id("ACTOR"), "LOST", "LAST", "CAUSE"), rows: rows})
+
+	rows = nil
+	for _, o := range a.Overloads {
+		rows = append(rows, fmt.Sprintf(incidentRow, id(o.Actor), count(float64(o.Count)), o.Last.Format("15:04:05"), "overloaded"))
+	}
+	list = append(list, section{heading: fmt.Sprintf(incidentRow, id("ACTOR"), "REFUSED", "LAST", "CAUSE"), rows: rows})
 
 	rows = nil
 	for _, r := range a.Restarts {

@@ -38,6 +38,15 @@ func TestSmallScreenNamesTheSlowActorAndKeepsARail(t *testing.T) {
 	}
 }
 
+func TestOverloadedActorIsNamed(t *testing.T) {
+	_, n := twoLooks()
+	n.Actors.Overloads = []snapshot.Overload{{Actor: "prices\x1b[2J", Count: 1500, Last: n.At}}
+	n.Problems = problems.Of(n)
+	screen := strings.Join(Lines(new(Memory).Frame(n), Screen{Width: 80, Height: 24}), "\n")
+	require.Regexp(t, `ACTOR +REFUSED .*\nprices.* 1.5k .* overloaded`, screen)
+	require.NotContains(t, screen, "\x1b")
+}
+
 func TestNoQuantileExceedsTheSlowestCall(t *testing.T) {
 	_, n := twoLooks()
 	n.Calls.Slowest = snapshot.Call{Actor: "quotes", Cause: "target", Parts: snapshot.CallParts{Target: 2600 * time.Millisecond}}

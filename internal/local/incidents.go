@@ -1,0 +1,19 @@
+package local
+
+import "github.com/asynkron/protoactor-go/actor"
+
+// Recorder is told of the incidents of actors with hooks, in the actor's goroutine.
+type Recorder interface {
+	// Panicked is called while the panic is being recovered.
+	Panicked(system *actor.ActorSystem, id string, value any)
+	// Shed is called when the actor refuses a request.
+	Shed(system *actor.ActorSystem, id string)
+}
+
+// Incidents is set by package actors when it is initialized.
+var Incidents Recorder = unrecorded{}
+
+type unrecorded struct{}
+
+func (unrecorded) Panicked(*actor.ActorSystem, string, any) {}
+func (unrecorded) Shed(*actor.ActorSystem, string)          {}
