@@ -68,6 +68,6 @@
 //
 // # Callbacks
 //
-// docs/reference/callbacks.md says where each callback runs, what waits while it blocks, and what its panic does. The root context's sender
-// middleware runs where a serializer's Decode does. A message counts as delivered only once it is decoded and in its mailbox.
+// docs/reference/callbacks.md says where each callback runs, what waits while it blocks, and what its panic does. A message counts as
+// delivered only once it is decoded and in its mailbox.
 package actors

@@ -66,7 +66,7 @@ var callerPlaces = []*place{
 		}},
 	{name: "Tracer", entry: callerEntry, configure: tracer(false), setUp: victim(echoing), provoke: askOwnVictim},
 	{name: "a Tracer's end", entry: callerEntry, configure: tracer(true), setUp: victim(echoing), provoke: askOwnVictim},
-	{name: "a Tracer's end after AskAsync", entry: "a group's", configure: tracer(true), setUp: victim(echoing), provoke: func(w *world) error {
+	{name: "a Tracer's end after AskAsync", entry: "finders", configure: tracer(true), setUp: victim(echoing), provoke: func(w *world) error {
 		return w.host().AskAsync(w.patient(), w.host().PID("victim"), hello, w.host().PID("echo"), nil)
 	}},
 	{name: "Buffer.Use", entry: callerEntry, provoke: useBuffer},
@@ -111,13 +111,13 @@ func askAll(w *world, request any) func(*group.Group) error {
 }
 
 var groupPlaces = []*place{
-	{name: "OnEvent", entry: "a group's", configure: member(echoing), provoke: func(w *world) error {
+	{name: "OnEvent", entry: "finders", configure: member(echoing), provoke: func(w *world) error {
 		return runGroup(w, group.Config{OnEvent: func(group.Event) { w.callback() }}, askAll(w, hello))
 	}},
-	{name: "a group's finder", entry: "a group's", configure: member(echoing), provoke: func(w *world) error {
+	{name: "a group's finder", entry: "finders", configure: member(echoing), provoke: func(w *world) error {
 		return runGroup(w, group.Config{Finder: w}, askAll(w, hello))
 	}},
-	{name: "a group's Policy", entry: "a group's", configure: member(func(*world) *actor.Props { return actor.PropsFromFunc(crashing) }),
+	{name: "a group's Policy", entry: "finders", configure: member(func(*world) *actor.Props { return actor.PropsFromFunc(crashing) }),
 		provoke: func(w *world) error {
 			return runGroup(w, group.Config{Policy: w}, func(g *group.Group) error {
 				if askAll(w, note("crash"))(g) == nil {
@@ -140,7 +140,7 @@ var groupPlaces = []*place{
 		provoke:   func(w *world) error { return w.unlessFaulty(runGroup(w, group.Config{}, askAll(w, hello))) }},
 	{name: "a member's Stopped", entry: "`Stopping`", configure: member(handler[*actor.Stopped]),
 		provoke: func(w *world) error { return runGroup(w, group.Config{}, askAll(w, hello)) }},
-	{name: "a Keeper's finder", entry: "a group's", provoke: func(w *world) error {
+	{name: "a Keeper's finder", entry: "finders", provoke: func(w *world) error {
 		keeper, err := discovery.Keep(discovery.Config{Node: w.host(), Finder: w})
 		if err == nil {
 			time.Sleep(time.Second)

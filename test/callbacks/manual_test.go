@@ -15,11 +15,12 @@ type entry struct{ runsIn, holdsUp, onPanic string }
 
 // The manual's words for what a callback holds up, besides its own work.
 const (
-	allPeers = "all peers"
-	thatPeer = "that peer"
-	newPeers = "new peers"
-	spawns   = "spawns"
-	shutdown = "`Shutdown`"
+	allPeers   = "all peers"
+	thatPeer   = "that peer"
+	newPeers   = "new peers"
+	spawns     = "spawns"
+	otherKinds = "all grains"
+	shutdown   = "`Shutdown`"
 )
 
 func (e entry) endsProcess() bool   { return strings.HasPrefix(e.onPanic, "ends the process") }

@@ -122,6 +122,6 @@ var networkPlaces = []*place{
 		configure: func(w *world, cfg *actors.Config) { cfg.TransportProps = middleware[*actor.Started](w) }},
 	{name: "a transport's middleware at Stopped", entry: middlewareEntry, provoke: connectAnew(host, spare),
 		configure: func(w *world, cfg *actors.Config) { cfg.TransportProps = middleware[*actor.Stopped](w) }},
-	{name: "Dial", entry: "a custom transport", configure: customTransport("Dial"), provoke: connectAnew(host, spare), vital: true},
-	{name: "Accept", entry: "a custom transport", configure: customTransport("Accept"), provoke: connectAnew(spare, host), vital: true},
+	{name: "Dial", entry: "transports", configure: customTransport("Dial"), provoke: connectAnew(host, spare), vital: true},
+	{name: "Accept", entry: "transports", configure: customTransport("Accept"), provoke: connectAnew(spare, host), vital: true},
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -26,17 +27,21 @@ type place struct {
 	// configure and setUp prepare the host. Either may be nil.
 	configure func(*world, *actors.Config)
 	setUp     func(*world, *actorstest.Node)
+	// joins, if set, prepares the host as a member of a cluster.
+	joins func(*world, *actorstest.Node, *clusterMember)
 	// provoke makes the callback run, and returns an error unless its work succeeds.
 	provoke func(*world) error
 	// fails is that error after a panic, or nil if the work succeeds all the same.
 	fails error
 	// vital means that the host cannot start or connect while the callback always panics.
-	vital        bool
+	vital bool
+	// silences means that a panic leaves its actor without a goroutine for good. Protoactor's mailbox takes it for running.
+	silences     bool
 	restartsHost bool
 }
 
 var places = func() (all []*place) {
-	for _, some := range [][]*place{actorPlaces, messagePlaces, subscriberPlaces, networkPlaces, callerPlaces, groupPlaces} {
+	for _, some := range [][]*place{actorPlaces, messagePlaces, subscriberPlaces, networkPlaces, callerPlaces, groupPlaces, clusterPlaces} {
 		all = append(all, some...)
 	}
 	return all
@@ -139,14 +144,71 @@ var actorPlaces = []*place{
 	{name: "Stopped of a child", entry: "`Stopping`", provoke: runJob, configure: kind(func(w *world) *actor.Props {
 		return actor.PropsFromFunc(echo, actor.WithOnInit(func(c actor.Context) { c.Spawn(handler[*actor.Stopped](w)) }))
 	})},
+	{name: "Restarting", entry: "`Receive`", provoke: restartJob, configure: kind(func(w *world) *actor.Props {
+		return actor.PropsFromFunc(func(c actor.Context) {
+			if _, ok := c.Message().(*actor.Restarting); ok {
+				w.callback()
+			}
+			crashing(c)
+		})
+	})},
+	{name: "producer at a restart", entry: "`Receive`", provoke: restartJob, configure: kind(func(w *world) *actor.Props {
+		return actor.PropsFromProducer(func() actor.Actor {
+			if !strings.Contains(string(debug.Stack()), "(*activator)") {
+				w.callback()
+			}
+			return actor.ReceiveFunc(crashing)
+		})
+	})},
+	{name: "supervisor strategy", entry: "`Receive`", provoke: restartJob, configure: kind(supervising)},
+	{name: "spawn function", entry: "a kind's producer", provoke: runJob, fails: actors.ErrSpawnFailed,
+		configure: kind(func(w *world) *actor.Props {
+			return actor.PropsFromFunc(echo, actor.WithSpawnFunc(
+				func(system *actor.ActorSystem, id string, props *actor.Props, parent actor.SpawnerContext) (*actor.PID, error) {
+					w.callback()
+					return actor.DefaultSpawner(system, id, props, parent)
+				}))
+		})},
 	{name: "work of Await", entry: "`Await`", provoke: askVictim(hello), fails: rma.ErrOutcomeUnknown,
 		setUp: victim(func(w *world) *actor.Props { return awaiting(w.callback, func() {}) })},
 	{name: "then of Await", entry: "`Receive`", provoke: askVictim(hello), fails: rma.ErrOutcomeUnknown,
 		setUp: victim(func(w *world) *actor.Props { return awaiting(func() {}, w.callback) })},
-	{name: "mailbox", entry: "a custom mailbox", provoke: func(w *world) error { return failed(askVictim(hello)(w)) }, fails: errFailed,
+	{name: "mailbox", entry: "mailboxes", provoke: func(w *world) error { return failed(askVictim(hello)(w)) }, fails: errFailed,
 		setUp: victim(func(w *world) *actor.Props {
 			return actor.PropsFromFunc(echo, actor.WithMailbox(func() actor.Mailbox { return &mailbox{actor.Unbounded()(), w} }))
 		})},
+	{name: "dispatcher", entry: "dispatchers", silences: true, fails: errFailed,
+		provoke: func(w *world) error { return failed(askVictim(hello)(w)) },
+		setUp: victim(func(w *world) *actor.Props {
+			return actor.PropsFromFunc(echo, actor.WithDispatcher(dispatcher{actor.NewDefaultDispatcher(10), w}))
+		})},
+}
+
+// restartJob is crashJob for a bug that may keep the actor from restarting.
+func restartJob(w *world) error { return w.unlessFaulty(crashJob(w)) }
+
+// supervising returns the props of an actor that passes its messages to a child, and runs the callback when that fails.
+func supervising(w *world) *actor.Props {
+	return actor.PropsFromFunc(func(c actor.Context) {
+		if _, started := c.Message().(*actor.Started); started {
+			c.Spawn(actor.PropsFromFunc(crashing))
+		} else if c.Sender() != nil {
+			c.Forward(c.Children()[0])
+		}
+	}, actor.WithSupervisor(actor.NewOneForOneStrategy(10, time.Second, func(any) actor.Directive {
+		w.callback()
+		return actor.RestartDirective
+	})))
+}
+
+type dispatcher struct {
+	actor.Dispatcher
+	w *world
+}
+
+func (d dispatcher) Schedule(f func()) {
+	d.w.callback()
+	d.Dispatcher.Schedule(f)
 }
 
 type mailbox struct {
@@ -229,17 +291,49 @@ func (e faultyError) Error() string {
 	return "sold out"
 }
 
+// order is a JSON message. The host has faultyOrder in its place.
+type (
+	order       struct{}
+	faultyOrder struct{}
+)
+
+// current is the process's only world, for the callbacks that can carry no state.
+var current *world
+
+func (faultyOrder) MarshalJSON() ([]byte, error) {
+	current.callback()
+	return []byte("{}"), nil
+}
+
+func (*faultyOrder) UnmarshalJSON([]byte) error {
+	current.callback()
+	return nil
+}
+
+// watchNotes gives the root context sender middleware, which runs the callback for the notes that arrive.
+func watchNotes(w *world, n *actorstest.Node) {
+	victim(echoing)(w, n)
+	n.System.Root.WithSenderMiddleware(func(next actor.SenderFunc) actor.SenderFunc {
+		return func(c actor.SenderContext, to *actor.PID, envelope *actor.MessageEnvelope) {
+			if _, ok := envelope.Message.(note); ok {
+				w.callback()
+			}
+			next(c, to, envelope)
+		}
+	})
+}
+
 var largeNote = note(strings.Repeat("x", 1<<20))
 
 var messagePlaces = []*place{
-	{name: "TypeName", entry: "a `Serializer`'s `TypeName`", configure: serializer("TypeName"), provoke: sendNote, fails: errFailed},
-	{name: "Encode", entry: "a `Serializer`'s `TypeName`", configure: serializer("Encode"), provoke: sendNote, fails: errFailed},
-	{name: "Decode", entry: "its `Decode`", configure: serializer("Decode"), setUp: victim(echoing), provoke: askVictim(note("hello")),
+	{name: "TypeName", entry: "`TypeName`", configure: serializer("TypeName"), provoke: sendNote, fails: errFailed},
+	{name: "Encode", entry: "`TypeName`", configure: serializer("Encode"), provoke: sendNote, fails: errFailed},
+	{name: "Decode", entry: "`Decode`", configure: serializer("Decode"), setUp: victim(echoing), provoke: askVictim(note("hello")),
 		fails: actors.ErrBadPayload},
-	{name: "Decode of a large message", entry: "its `Decode`", configure: serializer("Decode"), setUp: victim(echoing),
+	{name: "Decode of a large message", entry: "`Decode`", configure: serializer("Decode"), setUp: victim(echoing),
 		provoke: askVictim(largeNote), fails: actors.ErrBadPayload},
-	{name: "Decode for a report", entry: "its `Decode`", configure: serializer("Decode"), provoke: requestOfDeadPeer(note("hello"))},
-	{name: "text of an error", entry: "a `Serializer`'s `TypeName`", fails: rma.ErrOutcomeUnknown,
+	{name: "Decode for a report", entry: "`Decode`", configure: serializer("Decode"), provoke: requestOfDeadPeer(note("hello"))},
+	{name: "text of an error", entry: "`TypeName`", fails: rma.ErrOutcomeUnknown,
 		setUp: victim(func(w *world) *actor.Props {
 			return actor.PropsFromFunc(func(c actor.Context) {
 				if c.Sender() != nil {
@@ -254,11 +348,17 @@ var messagePlaces = []*place{
 			}
 			return failed(err)
 		}},
-	{name: "Authorize", entry: "`Config.Authorize`", configure: authorize, setUp: victim(echoing), provoke: askVictim(hello),
+	{name: "MarshalJSON", entry: "`TypeName`", fails: errFailed, provoke: func(w *world) error {
+		return failed(errorOf(w.host().Ask(w.patient(), w.Node(client).PID("echo"), faultyOrder{})))
+	}},
+	{name: "UnmarshalJSON", entry: "`Decode`", setUp: victim(echoing), provoke: askVictim(order{}), fails: actors.ErrBadPayload},
+	{name: "the root context's middleware", entry: "`Decode`", setUp: watchNotes, fails: errFailed,
+		provoke: func(w *world) error { return failed(askVictim(note("hello"))(w)) }},
+	{name: "Authorize", entry: "`Decode`", configure: authorize, setUp: victim(echoing), provoke: askVictim(hello),
 		fails: actors.ErrNotAllowed},
-	{name: "Authorize of a large message", entry: "`Config.Authorize`", configure: authorize, setUp: victim(echoing),
+	{name: "Authorize of a large message", entry: "`Decode`", configure: authorize, setUp: victim(echoing),
 		provoke: askVictim(largeNote), fails: actors.ErrNotAllowed},
-	{name: "Authorize of a spawn", entry: "`Config.Authorize`", configure: authorize, provoke: runJob, fails: actors.ErrNotAllowed},
+	{name: "Authorize of a spawn", entry: "`Decode`", configure: authorize, provoke: runJob, fails: actors.ErrNotAllowed},
 }
 
 // requestOfDeadPeer returns a function that succeeds if a request that never left fails as a dead letter.
@@ -313,11 +413,11 @@ func meetSpare(w *world) error {
 	return errors.Join(err, w.Stop(spare))
 }
 
-const networkEvents = "a subscriber to"
+const networkEvents = "subscribers to network"
 
 var subscriberPlaces = []*place{
 	subscriber[*actor.SupervisorEvent]("SupervisorEvent of a rail", networkEvents, pullCable),
-	subscriber[*actor.SupervisorEvent]("SupervisorEvent of a worker", "the same, for a spawned actor", crashJob),
+	subscriber[*actor.SupervisorEvent]("SupervisorEvent of a worker", "subscribers to spawned", crashJob),
 	subscriber[*actors.MessageUndelivered]("MessageUndelivered", networkEvents, requestOfDeadPeer(hello)),
 	subscriber[*actor.DeadLetterEvent]("a dead letter at the sender", networkEvents, requestOfDeadPeer(hello)),
 	subscriber[*actor.DeadLetterEvent]("a dead letter at the receiver", networkEvents, func(w *world) error {

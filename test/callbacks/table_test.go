@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -59,6 +60,9 @@ func TestTable(t *testing.T) {
 }
 
 func runCell(t *testing.T, p *place, c column, e entry) {
+	if p.joins != nil {
+		runtime.GOMAXPROCS(1) // protoactor's clusters in one process share a random source that has no lock
+	}
 	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, p)
 		defer func() {
@@ -78,7 +82,7 @@ func exit(reason string) {
 func runProcess(t *testing.T, crashes bool) {
 	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
 	child := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run="+pattern, "-test.timeout="+cellLimit.String())
-	child.Env = append(os.Environ(), cellVariable+"="+t.Name(), "GORACE=atexit_sleep_ms=0")
+	child.Env = append(os.Environ(), cellVariable+"="+t.Name(), "GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE"))
 	out, err := child.CombinedOutput()
 	if crashes {
 		require.Error(t, err)
@@ -113,7 +117,8 @@ func (w *world) panics(e entry, once bool) {
 	if once || w.place.vital {
 		w.setBug(nil, false)
 		time.Sleep(10 * time.Second)
-		assert.NoError(t, w.await("the work", w.provoke()), "without the bug")
+		err := w.await("the work", w.provoke())
+		assert.Equal(t, w.place.silences, err != nil, "without the bug: %v", err)
 	}
 	w.checkHealth()
 	if !e.reachesCaller() {
@@ -152,10 +157,10 @@ func (w *world) checkLog() {
 
 // checkIdle fails if the callback keeps running while nothing happens. A loop without it would stop the clock.
 func (w *world) checkIdle() {
-	time.Sleep(10 * time.Second)
+	time.Sleep(5 * time.Second)
 	before := w.runs.Load()
-	time.Sleep(10 * time.Second)
-	assert.LessOrEqual(w.t, w.runs.Load()-before, int64(100), "runs in ten idle seconds")
+	time.Sleep(3 * time.Second)
+	assert.LessOrEqual(w.t, w.runs.Load()-before, int64(30), "runs in three idle seconds")
 }
 
 // checkHealth requires that the host serves the others, also with a pulled cable, and shuts down in time. The bubble finds leaks.
@@ -172,7 +177,11 @@ func (w *world) checkHealth() {
 	w.checkIdle()
 	began := time.Now()
 	assert.NoError(t, w.await("Shutdown", w.shutDown(context.Background())))
-	assert.Less(t, time.Since(began), 5*time.Second, "Shutdown")
+	limit := 5 * time.Second
+	if w.place.silences { // the actor's requests are waited for
+		limit += time.Second
+	}
+	assert.Less(t, time.Since(began), limit, "Shutdown")
 }
 
 func (w *world) shutDown(ctx context.Context) <-chan error {
@@ -194,6 +203,9 @@ func (w *world) heldUp() (words []string) {
 	}
 	if errorOf(w.Node(bystander).Spawn(w.soon(), w.host().Address(), "echo")) != nil {
 		words = append(words, spawns)
+	}
+	if w.place.joins != nil && errorOf(w.askNewGrain(w.soon(), bystander, "echo", hello)) != nil {
+		words = append(words, otherKinds)
 	}
 	return words
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"github.com/asynkron/protoactor-go/cluster"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
@@ -36,6 +37,8 @@ type world struct {
 	log   *observer.ObservedLogs // the host's warnings
 	// worker is the bystander's actor at the host.
 	worker *actor.PID
+	// members has the cluster of each node that has joined one.
+	members [nodes]*cluster.Cluster
 
 	runs atomic.Int64 // of the callback, since it got its bug
 	// excused is runs at the latest call of unlessFaulty.
@@ -58,10 +61,13 @@ func echo(c actor.Context) {
 func newWorld(t *testing.T, p *place) *world {
 	core, log := observer.New(zap.WarnLevel)
 	w := &world{t: t, place: p, log: log}
+	current = w
 	configure := func(node int, cfg *actors.Config) {
 		cfg.Kinds = map[string]*actor.Props{"echo": actor.PropsFromFunc(echo)}
 		cfg.Serializers = []actors.Serializer{notes{}}
+		cfg.JSONTypes = map[string]any{"order": order{}}
 		if node == host {
+			cfg.JSONTypes = map[string]any{"order": faultyOrder{}}
 			cfg.Logger = zap.New(core)
 		}
 		if node == host && p.configure != nil {
@@ -73,6 +79,9 @@ func newWorld(t *testing.T, p *place) *world {
 		require.NoError(t, err)
 		if n.Index == host && p.setUp != nil {
 			p.setUp(w, n)
+		}
+		if n.Index <= bystander && p.joins != nil {
+			w.join(n)
 		}
 	}
 	w.Cluster = actorstest.New(t, nodes, actorstest.Links(50*time.Microsecond, 1e9), actorstest.Configure(configure), actorstest.Setup(setUp))
