@@ -3,220 +3,122 @@
 package cluster
 
 import (
-	"context"
 	"fmt"
-	"os"
-	"path/filepath"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"github.com/vishvananda/netlink"
 
-	"railyard/internal/support/certs"
-	"railyard/internal/support/testenv"
-	"railyard/snapshot"
-	"railyard/test/internal/nodeproc"
-	"railyard/test/lab"
+	"railyard/test/internal/counters"
 )
 
-// site is five hosts, each with a NIC on each of two switches.
-type site struct {
-	t         *testing.T
-	hosts     [members]*lab.Namespace
-	switches  [2]*lab.Namespace
-	processes [members]*nodeproc.Process
-	authority *certs.Authority
-	store     string
-	log       *os.File
-
-	mu        sync.Mutex
-	confirmed map[result]bool
-	failures  []string
-}
-
-func (s *site) namespace() *lab.Namespace {
-	n, err := lab.NewNamespace()
-	require.NoError(s.t, err)
-	s.t.Cleanup(func() { assert.NoError(s.t, n.Close()) })
-	s.up(n, "lo")
-	return n
-}
-
-func (s *site) up(n *lab.Namespace, name string) netlink.Link {
-	link, err := n.Netlink().LinkByName(name)
-	require.NoError(s.t, err)
-	require.NoError(s.t, n.Netlink().LinkSetUp(link))
-	return link
-}
-
-func newSite(t *testing.T) *site {
-	s := &site{t: t, store: t.TempDir(), confirmed: make(map[result]bool)}
-	var err error
-	s.authority, err = certs.New("lab")
-	require.NoError(t, err)
-	s.log, err = os.Create(filepath.Join(t.TempDir(), "log"))
-	require.NoError(t, err)
-	t.Cleanup(func() {
-		if assert.NoError(t, s.log.Close()); t.Failed() {
-			t.Log(s.logged())
-		}
-	})
-	for i := range s.hosts {
-		s.hosts[i] = s.namespace()
-	}
-	for nic := range s.switches {
-		device := s.namespace()
-		s.switches[nic] = device
-		require.NoError(t, device.Netlink().LinkAdd(&netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "br0"}}))
-		bridge := s.up(device, "br0")
-		for i, h := range s.hosts {
-			name, port := fmt.Sprint("eth", nic), fmt.Sprint("p", i)
-			require.NoError(t, h.Connect(name, device, port))
-			require.NoError(t, device.Netlink().LinkSetMaster(s.up(device, port), bridge))
-			address, err := netlink.ParseAddr(host(i, nic) + "/24")
-			require.NoError(t, err)
-			require.NoError(t, h.Netlink().AddrAdd(s.up(h, name), address))
-		}
-	}
-	return s
-}
-
-func (s *site) logged() string {
-	text, err := os.ReadFile(s.log.Name())
-	require.NoError(s.t, err)
-	return string(text)
-}
-
-func (s *site) start(i int) {
-	leaf, err := s.authority.Issue(certs.Request{Names: []string{host(i, 0), host(i, 1)}})
-	require.NoError(s.t, err)
-	p, err := nodeproc.Start(s.t.Context(), settings{Index: i, Store: s.store, Authority: s.authority.PEM(), Cert: leaf.CertPEM, Key: leaf.Key},
-		nodeproc.Options{Within: s.hosts[i].Do, Stderr: s.log, Listeners: []nodeproc.Listener{callEvent.Listen(s.count)}})
-	require.NoError(s.t, err)
-	s.t.Cleanup(p.Kill)
-	s.processes[i] = p
-}
-
-// restart starts a member, and its load once all agree.
-func (s *site) restart(i int) {
-	s.start(i)
-	s.awaitAll()
-	s.command(i, loadCommand)
-}
-
-func (s *site) command(i int, command nodeproc.Command[nodeproc.None, nodeproc.None]) {
-	ctx, cancel := context.WithTimeout(s.t.Context(), patience)
-	defer cancel()
-	_, err := command.Call(ctx, s.processes[i], nodeproc.None{})
-	require.NoError(s.t, err)
-}
-
-func (s *site) count(r result) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case r.Error != "":
-		s.failures = append(s.failures, r.Error)
-	case s.confirmed[r]:
-		s.t.Errorf("grain %d has confirmed the value %d twice", r.Grain, r.Value)
-	default:
-		s.confirmed[r] = true
-	}
-}
-
-// report logs the end of a step, and returns the calls that have failed in it.
-func (s *site) report(step string) (failures []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	failures, s.failures = s.failures, nil
-	s.t.Logf("%s: %d calls failed; %d confirmed so far", step, len(failures), len(s.confirmed))
-	return failures
-}
-
-func (s *site) state(i int) snapshot.Cluster {
-	state, err := stateCommand.Call(s.t.Context(), s.processes[i], nodeproc.None{})
-	require.NoError(s.t, err)
-	return state
-}
-
-func (s *site) awaitAll() {
-	for i := range members {
-		for began := time.Now(); s.state(i).Answering < members; time.Sleep(20 * time.Millisecond) {
-			require.Less(s.t, time.Since(began), patience, "member %d has %+v", i, s.state(i))
-		}
-	}
-}
-
-func TestFiveMembersUnderFaults(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Release)
-	if rootless != nil {
-		t.Skip(rootless)
-	}
+func TestDeploymentGoesUnnoticed(t *testing.T) {
 	s := newSite(t)
+	s.startAll(counters.Nested)
+	s.requireUnnoticed("start")
 	for i := range members {
-		s.start(i)
+		require.NoError(t, s.processes[i].Stop(t.Context()))
+		s.restart(i)
 	}
-	s.awaitAll()
-	for i := range members {
-		s.command(i, loadCommand)
-	}
+	s.requireUnnoticed("rolling restart")
+	require.NoError(t, s.processes[0].Stop(t.Context()))
+	time.Sleep(10 * time.Second)
+	s.requireUnnoticed("leave")
+	s.restart(0)
+	time.Sleep(10 * time.Second)
+	s.requireUnnoticed("join")
+	require.Empty(t, s.logged())
+}
+
+// A grain that blocks in a call to a lost member cannot stop in time, so these call only in Awaits.
+func TestFiveMembersUnderFaults(t *testing.T) {
+	s := newSite(t)
+	s.startAll(counters.Awaiting)
 	s.failSwitches()
-	s.restartAll()
-	s.killOne()
+	s.pauseBriefly()
+	s.runClients(200)
+	require.Less(t, s.killOne(1), 10*time.Second)
+	s.partitionOne(3)
 	s.pauseOne()
 }
 
+func (s *site) requireNoRemoval() {
+	for i := range members {
+		state := s.state(i)
+		require.Equal(s.t, members, state.Answering)
+		require.Zero(s.t, state.Failed)
+		require.Zero(s.t, state.QuorumLosses)
+	}
+}
+
 func (s *site) failSwitches() {
-	for nic, device := range s.switches {
+	for nic := range s.switches {
 		for _, failed := range []bool{true, false} {
 			time.Sleep(3 * time.Second)
 			for i := range members {
-				require.NoError(s.t, device.Drop(fmt.Sprint("p", i), failed))
+				s.unplug(i, nic, failed)
 			}
 			time.Sleep(7 * time.Second)
 		}
-		require.Empty(s.t, s.report(fmt.Sprint("switch ", nic, " fails silently for 10 s")))
+		s.requireUnnoticed(fmt.Sprint("switch ", nic, " fails silently for 10 s"))
 	}
-	for i := range members {
-		require.Equal(s.t, snapshot.Cluster{Name: "lab", Members: members, Quorum: 3, Answering: members, HasQuorum: true}, s.state(i))
-	}
+	s.requireNoRemoval()
 	require.Contains(s.t, s.logged(), "rail failed", "the switches have not failed")
 }
 
-func (s *site) restartAll() {
-	for i := range members {
-		require.NoError(s.t, s.processes[i].Stop(s.t.Context()))
-		s.restart(i)
+func (s *site) pauseBriefly() {
+	require.NoError(s.t, s.processes[2].Pause())
+	time.Sleep(2 * time.Second)
+	require.NoError(s.t, s.processes[2].Resume())
+	time.Sleep(10 * time.Second)
+	s.requireUnnoticed("a member is stopped for 2 s")
+	s.requireNoRemoval()
+}
+
+// runClients runs jobs that call a grain and exit.
+func (s *site) runClients(count int) {
+	for k := range count {
+		p := s.run(k%members, 7401+k)
+		s.command(p, sweepCommand, 1)
+		require.NoError(s.t, p.Stop(s.t.Context()))
 	}
-	require.Empty(s.t, s.report("rolling restart"))
-	require.NotContains(s.t, s.logged(), "level=ERROR")
-	require.NotContains(s.t, s.logged(), "member removed")
+	require.Zero(s.t, s.report(fmt.Sprint(count, " clients")).overlaps)
+	s.requireNoRemoval()
 }
 
-func (s *site) killOne() {
+// killOne returns how long it takes until all grains answer again.
+func (s *site) killOne(i int) time.Duration {
 	began := time.Now()
-	s.processes[1].Kill()
-	s.command(0, sweepCommand)
-	took := time.Since(began)
-	s.report(fmt.Sprint("all grains answer ", took.Round(10*time.Millisecond), " after a kill"))
-	require.Less(s.t, took, 10*time.Second)
-	s.restart(1)
+	s.processes[i].Kill()
+	s.sweep((i + 1) % members)
+	took := time.Since(began).Round(10 * time.Millisecond)
+	s.restart(i)
+	require.Zero(s.t, s.report(fmt.Sprint("all grains answer ", took, " after a kill")).overlaps)
+	return took
 }
 
-// pauseOne relies on count, which notices an increment that overwrites another.
+func (s *site) partitionOne(i int) {
+	s.unplug(i, 0, true)
+	s.unplug(i, 1, true)
+	s.sweep((i + 1) % members)
+	s.unplug(i, 0, false)
+	s.unplug(i, 1, false)
+	s.awaitAll()
+	s.sweep(i)
+	require.Zero(s.t, s.report("a partition and its repair").overlaps)
+}
+
+// pauseOne causes overlaps, as the guide says. It relies on count, which notices an increment that overwrites another.
 func (s *site) pauseOne() {
-	s.command(2, sweepCommand)
+	s.sweep(2)
 	resume := time.After(12 * time.Second)
 	require.NoError(s.t, s.processes[2].Pause())
-	s.command(0, sweepCommand)
+	s.sweep(0)
 	<-resume
 	require.NoError(s.t, s.processes[2].Resume())
-	s.command(2, sweepCommand)
+	s.sweep(2)
 	s.awaitAll()
-	s.command(0, sweepCommand)
+	s.sweep(0)
 	require.EqualValues(s.t, 1, s.state(2).QuorumLosses)
-	s.report("a member is stopped for 12 s")
+	require.Positive(s.t, s.report("a member is stopped for 12 s").overlaps, "the counters do not notice an overlap")
 }

@@ -5,16 +5,14 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"os"
-	"path/filepath"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -29,26 +27,24 @@ import (
 	"railyard/discovery"
 	"railyard/rail"
 	"railyard/snapshot"
+	"railyard/test/internal/counters"
 	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
 )
 
 const (
 	members  = 5
-	grains   = 60
-	callers  = 4 // in each member
 	patience = 30 * time.Second
+	// callEvery makes 500 calls a second while one member is away.
+	callEvery = 8 * time.Millisecond
 
 	stateCommand nodeproc.Command[nodeproc.None, snapshot.Cluster] = "state"
-	loadCommand  nodeproc.Command[nodeproc.None, nodeproc.None]    = "load"
-	sweepCommand nodeproc.Command[nodeproc.None, nodeproc.None]    = "sweep" // returns when each grain has answered
+	loadCommand  nodeproc.Command[int, nodeproc.None]              = "load"  // calls the counters below that number from now on
+	sweepCommand nodeproc.Command[int, nodeproc.None]              = "sweep" // returns when each of those has answered
 	callEvent    nodeproc.Event[result]                            = "call"
 )
 
-var (
-	rootless error
-	errStale = errors.New("another activation has written the counter")
-)
+var rootless error
 
 func TestMain(m *testing.M) {
 	nodeproc.Serve(startMember)
@@ -58,52 +54,29 @@ func TestMain(m *testing.M) {
 
 type settings struct {
 	Index                int
+	ClientPort           int    // 0 for a member
 	Store                string // a directory
 	Authority, Cert, Key []byte
 }
 
 // result is the end of one call.
 type result struct {
-	Grain, Value int
-	Error        string
+	increment
+	Took  time.Duration
+	Error string
 }
+
+type increment struct{ Grain, Value int }
 
 func host(member, nic int) string { return fmt.Sprintf("10.%d.0.%d", nic+1, member+1) }
 
-// counter is a grain whose store has a file for each value. Creating that exclusively is the version check.
-type counter struct {
-	store, identity string
-	value           int
-}
-
-func (g *counter) next() string {
-	return filepath.Join(g.store, fmt.Sprint(g.identity, ".", g.value+1))
-}
-
-func (g *counter) Receive(c actor.Context) {
-	switch m := c.Message().(type) {
-	case *cluster.ClusterInit:
-		g.identity = m.Identity.GetIdentity()
-		for _, err := os.Lstat(g.next()); err == nil; _, err = os.Lstat(g.next()) {
-			g.value++
-		}
-	case []byte:
-		if os.Symlink(c.Self().GetAddress(), g.next()) != nil {
-			c.Respond(errStale)
-			c.Stop(c.Self())
-			return
-		}
-		g.value++
-		c.Respond([]byte(strconv.Itoa(g.value)))
-	}
-}
-
 type member struct {
-	server  *nodeproc.Server
-	node    *actors.Node
-	cluster *cluster.Cluster
-	stop    atomic.Bool
-	load    sync.WaitGroup
+	counters.App
+	server *nodeproc.Server
+	client bool
+	loaded atomic.Int64 // how many counters get calls
+	stop   atomic.Bool
+	load   sync.WaitGroup
 }
 
 func startMember(server *nodeproc.Server, s settings) (string, error) {
@@ -116,25 +89,26 @@ func startMember(server *nodeproc.Server, s settings) (string, error) {
 	system := actors.NewSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
 		return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", s.Index)
 	}))
-	m := &member{server: server}
-	m.node, err = actors.Start(system, actors.Config{
-		Rails:      []rail.Binding{rail.TCP(host(s.Index, 0) + ":7400"), rail.TCP(host(s.Index, 1) + ":7400")},
+	m := &member{App: counters.App{Store: s.Store}, server: server, client: s.ClientPort != 0}
+	port := fmt.Sprint(":", cmp.Or(s.ClientPort, 7400))
+	node, err := actors.Start(system, actors.Config{
+		Rails:      []rail.Binding{rail.TCP(host(s.Index, 0) + port), rail.TCP(host(s.Index, 1) + port)},
 		TLS:        &tls.Config{Certificates: []tls.Certificate{certificate}, RootCAs: pool, ClientCAs: pool, MinVersion: tls.VersionTLS13},
 		RequireTLS: true,
-		Errors:     map[string]error{"stale": errStale},
-		Setup:      func(n *actors.Node) error { return m.join(n, s.Store) },
+		Errors:     map[string]error{"stale": counters.ErrStale},
+		Setup:      m.join,
 	})
 	if err != nil {
 		return "", err
 	}
-	stateCommand.Handle(server, func(nodeproc.None) (snapshot.Cluster, error) { return m.node.Snapshot().Cluster, nil })
+	stateCommand.Handle(server, func(nodeproc.None) (snapshot.Cluster, error) { return node.Snapshot().Cluster, nil })
 	loadCommand.Handle(server, m.startLoad)
 	sweepCommand.Handle(server, m.sweep)
 	server.OnStop = m.leave
-	return m.node.Address(), nil
+	return node.Address(), nil
 }
 
-func (m *member) join(n *actors.Node, store string) error {
+func (m *member) join(n *actors.Node) error {
 	var seeds []string
 	for i := range 3 {
 		seeds = append(seeds, host(i, 0)+":7400,"+host(i, 1)+":7400")
@@ -143,20 +117,21 @@ func (m *member) join(n *actors.Node, store string) error {
 	if err != nil {
 		return err
 	}
-	kind := cluster.NewKind("counter", actor.PropsFromProducer(func() actor.Actor { return &counter{store: store} }))
-	m.cluster = cluster.New(n.ActorSystem(), cluster.Configure("lab", provider, grain.Lookup(n), actors.ClusterRemote(n), cluster.WithKinds(kind)))
-	m.cluster.StartMember()
+	m.Node = n
+	m.Cluster = cluster.New(n.ActorSystem(),
+		cluster.Configure("lab", provider, grain.Lookup(n), actors.ClusterRemote(n), cluster.WithKinds(m.Kind())))
+	if m.client {
+		m.Cluster.StartClient()
+	} else {
+		m.Cluster.StartMember()
+	}
 	return nil
 }
 
-func (m *member) call(id int) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	reply, err := grain.Ask[[]byte](ctx, m.node, m.cluster, fmt.Sprint(id, "-counter"), "counter", []byte("add"))
-	r := result{Grain: id}
-	if err == nil {
-		r.Value, err = strconv.Atoi(string(reply))
-	}
+func (m *member) call(number int) error {
+	began := time.Now()
+	value, err := m.Add(context.Background(), number)
+	r := result{increment: increment{number, value}, Took: time.Since(began)}
 	if err != nil {
 		r.Error = err.Error()
 	}
@@ -164,35 +139,38 @@ func (m *member) call(id int) error {
 	return err
 }
 
-func (m *member) startLoad(none nodeproc.None) (nodeproc.None, error) {
-	for range callers {
+// startLoad makes calls at a fixed rate, however long they take.
+func (m *member) startLoad(below int) (nodeproc.None, error) {
+	if m.loaded.Swap(int64(below)) == 0 {
 		m.load.Go(func() {
-			for ; !m.stop.Load(); time.Sleep(20 * time.Millisecond) {
-				_ = m.call(rand.IntN(grains)) // the parent judges it
+			for tick := time.Tick(callEvery); !m.stop.Load(); <-tick {
+				m.load.Go(func() { _ = m.call(rand.IntN(int(m.loaded.Load()))) }) // the parent judges it
 			}
 		})
 	}
-	return none, nil
+	return nodeproc.None{}, nil
 }
 
-func (m *member) sweep(none nodeproc.None) (nodeproc.None, error) {
+func (m *member) sweep(below int) (nodeproc.None, error) {
 	var calls sync.WaitGroup
-	for id := range grains {
+	for number := range below {
 		calls.Go(func() {
-			for m.call(id) != nil {
+			for m.call(number) != nil {
 				time.Sleep(10 * time.Millisecond)
 			}
 		})
 	}
 	calls.Wait()
-	return none, nil
+	return nodeproc.None{}, nil
 }
 
 func (m *member) leave() error {
 	m.stop.Store(true)
 	m.load.Wait()
-	m.cluster.Shutdown(true)
+	if !m.client {
+		m.Cluster.Shutdown(true)
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	return m.node.Shutdown(ctx)
+	return m.Node.Shutdown(ctx)
 }
