@@ -34,6 +34,7 @@ type settings struct {
 	kinds  []string
 	client bool
 	absent bool // the node runs no cluster
+	others []*cluster.Kind
 }
 
 // site is a cluster of three nodes in virtual time, whose grains answer with their member's address.
@@ -96,7 +97,7 @@ func (s *site) join(n *actorstest.Node) {
 	}
 	provider, err := membership.New(n.Node, set.Config)
 	require.NoError(s.t, err)
-	var kinds []*cluster.Kind
+	kinds := set.others
 	for _, name := range set.kinds {
 		kinds = append(kinds, cluster.NewKind(name, actor.PropsFromFunc(func(c actor.Context) {
 			switch c.Message().(type) {

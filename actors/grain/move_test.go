@@ -1,0 +1,145 @@
+package grain_test
+
+import (
+	"context"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/asynkron/protoactor-go/cluster"
+	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"railyard/actors"
+	"railyard/actors/actorstest"
+	"railyard/actors/internal/clusterpb"
+	"railyard/internal/support/bubble"
+	"railyard/snapshot"
+)
+
+// awaitStop begins an Await that lasts as long as its actor.
+func awaitStop(c actor.Context) {
+	actors.Await(c, func(ctx context.Context) (bool, error) {
+		<-ctx.Done()
+		return true, nil
+	}, func(bool, error) {})
+}
+
+// endless is a grain that answers, and then never finishes an Await.
+func endless(c actor.Context) {
+	switch c.Message().(type) {
+	case []byte:
+		c.Send(c.Self(), "begin") // without the call's deadline
+		locator(c)
+	case string:
+		awaitStop(c)
+	}
+}
+
+func TestEndlessAwaitDelaysOnlyItsGrainAndIsNamed(t *testing.T) {
+	onFarm(t, receiving(endless), func(f *farm) {
+		identity, left := f.ownedBy(2, 1)[0], make(chan time.Duration, 1)
+		for _, kind := range []string{"kind", "locator"} {
+			_, err := f.ask(identity, kind, "where", time.Second)
+			require.NoError(f.t, err)
+		}
+		go func() { left <- f.leave(2) }()
+		time.Sleep(time.Second)
+		require.Equal(f.t, snapshot.MemberLeaving, f.Node(0).Snapshot().Members[2].State)
+		_, err := f.ask(identity, "locator", "where", 100*time.Millisecond)
+		require.NoError(f.t, err)
+		began := time.Now()
+		_, err = f.ask(identity, "kind", "where", time.Minute)
+		require.NoError(f.t, err)
+		require.InDelta(f.t, 8, time.Since(began).Seconds(), 0.6)
+		<-left
+		require.Equal(f.t, 1, strings.Count(f.warnings.String(), "\n"), f.warnings.String())
+		require.Contains(f.t, f.warnings.String(), "kind/"+identity)
+	})
+}
+
+func TestMoveDoesNotWaitForAnAwaitOfTheStart(t *testing.T) {
+	onFarm(t, receiving(func(c actor.Context) {
+		if _, ok := c.Message().(*cluster.ClusterInit); ok {
+			awaitStop(c)
+		}
+		locator(c)
+	}), func(f *farm) {
+		_, err := f.ask(f.ownedBy(2, 1)[0], "kind", "where", time.Second)
+		require.NoError(f.t, err)
+		require.Less(f.t, f.leave(2), 3*time.Second)
+	})
+}
+
+func TestLossOfTheQuorumEndsTheWaitForAwaits(t *testing.T) {
+	for _, leaving := range []bool{false, true} {
+		onFarm(t, receiving(endless), func(f *farm) {
+			_, err := f.ask(f.ownedBy(2, 1)[0], "kind", "where", time.Second)
+			require.NoError(f.t, err)
+			if leaving {
+				go f.clusters[2].Shutdown(true)
+			}
+			f.Partition(2)
+			time.Sleep(4 * time.Second)
+			require.Zero(f.t, f.Node(2).Snapshot().Grains[0].Running)
+			time.Sleep(10 * time.Second)
+		})
+	}
+}
+
+// disthash starts whatever it is asked for. So a leaver must not pass it a request while the grain still runs.
+func TestLeaverRelaysNoGrainThatItStillRuns(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		var running, most atomic.Int64
+		kind := cluster.NewKind("kind", actor.PropsFromFunc(func(c actor.Context) {
+			switch c.Message().(type) {
+			case *actor.Started:
+				most.Store(max(most.Load(), running.Add(1)))
+			case *actor.Stopping:
+				time.Sleep(2 * time.Second)
+				running.Add(-1)
+			}
+		}))
+		nodes, provider := actorstest.New(t, 2), roster{}
+		join := func(i int, lookup string) *cluster.Cluster {
+			n := nodes.Node(i)
+			c := cluster.New(n.System, cluster.Configure("test", provider, lookups[lookup](n.Node), actors.ClusterRemote(n.Node), cluster.WithKinds(kind)))
+			c.StartMember()
+			return c
+		}
+		join(0, "disthash")
+		leaver := join(1, "Lookup")
+		identity := (&farm{Cluster: nodes, clusters: [4]*cluster.Cluster{client: leaver}}).ownedBy(1, 1)[0]
+		require.NotNil(t, leaver.Get(identity, "kind"))
+		go leaver.Shutdown(true)
+		time.Sleep(time.Second)
+		require.Equal(t, nodes.Address(0, 0), leaver.Get(identity, "kind").GetAddress())
+		time.Sleep(5 * time.Second)
+		require.EqualValues(t, 1, most.Load())
+	})
+}
+
+// A member with v0.10.0 may start no grain until the leaver is gone, so an Await that calls one would last for the whole limit.
+func TestMoveWaitsOnlyBrieflyBesideTheFirstFormat(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		nodes, provider := actorstest.New(t, 2), roster{}
+		_, err := nodes.Node(0).System.Root.SpawnNamed(actor.PropsFromFunc(func(c actor.Context) {
+			if _, ok := c.Message().(*emptypb.Empty); ok {
+				c.Respond(new(clusterpb.Claim))
+			}
+		}), "railyard-claims")
+		require.NoError(t, err)
+		n := nodes.Node(1)
+		c := cluster.New(n.System, cluster.Configure("test", provider, lookups["Lookup"](n.Node), actors.ClusterRemote(n.Node),
+			cluster.WithKinds(cluster.NewKind("kind", actor.PropsFromFunc(endless)))))
+		c.StartMember()
+		_, err = c.Request("alice", "kind", []byte("where"))
+		require.NoError(t, err)
+		newLocators(nodes.Node(0), provider, "disthash").StartMember()
+		began := time.Now()
+		c.Shutdown(true)
+		require.InDelta(t, 2.25, time.Since(began).Seconds(), 0.1, "protoactor sleeps for 2 s")
+	})
+}
