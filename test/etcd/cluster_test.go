@@ -18,6 +18,7 @@ import (
 
 	"railyard/rail"
 	"railyard/rail/faultproxy"
+	"railyard/test/internal/counters"
 )
 
 const patience = time.Minute
@@ -92,7 +93,7 @@ func TestGrainCallsSurviveRailCutsAndAKilledMember(t *testing.T) {
 		require.True(t, out.Scan(), "a member did not join")
 		members[network[0][i].Addr()] = process
 	}
-	c, node := join(etcdAddress, network.newRails(t))
+	c, node := join(etcdAddress, network.newRails(t), new(counters.App))
 	grains, answered, killed := make([]grain, 60), 0, ""
 	place := func(id int) {
 		require.Eventually(t, func() bool {
@@ -156,4 +157,30 @@ func TestGrainCallsSurviveRailCutsAndAKilledMember(t *testing.T) {
 		}
 	}
 	t.Logf("%d calls to live members, all answered exactly once; %d rails lost; %d grains moved", answered, node.Snapshot().Totals.Retired, moved)
+}
+
+func TestGrainsThatCallEachOtherSurviveARollingRestart(t *testing.T) {
+	etcdAddress, network, store := startEtcd(t), new(planes), t.TempDir()
+	t.Setenv("TEST_STORE", store)
+	var rails [3][]string
+	var members [3]*process
+	for i := range members {
+		rails[i] = network.newRails(t)
+		members[i] = startMember(t, os.Args[0], etcdAddress, rails[i])
+	}
+	for i, leaver := range members {
+		caller := members[(i+1)%len(members)]
+		fmt.Fprintln(caller.in, "load")
+		time.Sleep(time.Second)
+		require.NoError(t, leaver.in.Close())
+		require.NoError(t, leaver.cmd.Wait())
+		members[i] = startMember(t, os.Args[0], etcdAddress, rails[i])
+		time.Sleep(time.Second)
+		fmt.Fprintln(caller.in, "unload")
+		require.True(t, caller.out.Scan())
+		require.Equal(t, "<nil>", caller.out.Text())
+	}
+	overlaps, err := counters.TakeOverlaps(store)
+	require.NoError(t, err)
+	require.Zero(t, overlaps)
 }

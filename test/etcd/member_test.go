@@ -21,18 +21,31 @@ import (
 	"railyard/actors"
 	grains "railyard/actors/grain"
 	"railyard/rail"
+	"railyard/test/internal/counters"
 )
 
 const kind = "counter"
 
-// TestMain also serves as a member process, which calls the grain on each line of its input, and leaves at the end of that.
+// TestMain also serves as a member process, which calls the grain on each line of its input, and leaves at the end of that. The lines
+// "load" and "unload" start and end calls to the grains of package counters.
 func TestMain(m *testing.M) {
 	if len(os.Args) < 3 || os.Args[1] != "member" {
 		os.Exit(m.Run())
 	}
-	c, node := join(os.Args[2], os.Args[3:], cluster.NewKind(kind, actor.PropsFromProducer(func() actor.Actor { return new(counter) })))
+	app := &counters.App{Store: os.Getenv("TEST_STORE")}
+	c, node := join(os.Args[2], os.Args[3:], app,
+		app.Kind(), cluster.NewKind(kind, actor.PropsFromProducer(func() actor.Actor { return new(counter) })))
 	fmt.Println("joined")
+	var unload func() error
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		switch lines.Text() {
+		case "load":
+			unload = app.StartLoad()
+			continue
+		case "unload":
+			fmt.Println(unload())
+			continue
+		}
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		reply, err := grains.Ask[*wrapperspb.StringValue](ctx, node, c, lines.Text(), kind, new(emptypb.Empty))
 		cancel()
@@ -45,7 +58,7 @@ func TestMain(m *testing.M) {
 }
 
 // join starts a member. Each rail is ADDRESS=ADVERTISED.
-func join(etcdAddress string, rails []string, kinds ...*cluster.Kind) (*cluster.Cluster, *actors.Node) {
+func join(etcdAddress string, rails []string, app *counters.App, kinds ...*cluster.Kind) (*cluster.Cluster, *actors.Node) {
 	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
 	cfg := actors.Config{Secret: []byte("etcd test"), OutageLimit: 5 * time.Second}
 	for _, r := range rails {
@@ -61,6 +74,8 @@ func join(etcdAddress string, rails []string, kinds ...*cluster.Kind) (*cluster.
 		log.Panic(err)
 	}
 	c := cluster.New(system, cluster.Configure("orchard", provider, newLookup(node), actors.ClusterRemote(node), cluster.WithKinds(kinds...)))
+	app.Node = node
+	app.Cluster = c
 	c.StartMember()
 	return c, node
 }

@@ -44,6 +44,7 @@ func buildEarlier(t *testing.T) string {
 	run("../..", "git", "archive", "--output", filepath.Join(tree, "release.tar"), lastWithoutLookup)
 	run(tree, "tar", "-xf", "release.tar")
 	run(".", "cp", "member_test.go", dir)
+	run(".", "cp", "-r", "../internal/counters", filepath.Join(tree, "test", "internal"))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "lookup_test.go"), []byte(disthashLookup), 0o600))
 	run(dir, "go", "test", "-c", "-trimpath", "-vet=off", "-o", "member", "member_test.go", "lookup_test.go")
 	return filepath.Join(dir, "member")

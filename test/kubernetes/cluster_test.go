@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"k8s.io/apimachinery/pkg/api/errors"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"railyard/test/internal/counters"
 )
 
 // await repeats a command until it has the wanted reply.
@@ -48,7 +50,8 @@ func converge(t *testing.T, pods ...*pod) (grains map[string]string) {
 }
 
 func TestTheManifestRunsACluster(t *testing.T) {
-	s := startServer(t)
+	s, store := startServer(t), t.TempDir()
+	t.Setenv("TEST_STORE", store)
 	s.apply(t, "../../docs/deploy/kubernetes.yaml")
 	var pods []*pod
 	for i := range 4 {
@@ -64,10 +67,16 @@ func TestTheManifestRunsACluster(t *testing.T) {
 	_, err = account.CoreV1().Pods(namespace).List(t.Context(), meta.ListOptions{})
 	require.True(t, errors.IsForbidden(err), "%v", err)
 
-	t.Log("a member leaves, and is not reported as lost")
+	t.Log("a member leaves under nested calls, and is not reported as lost")
+	first.ask(t, "load", "")
+	time.Sleep(time.Second)
 	require.Equal(t, "<nil>", leaves.ask(t, "leave", ""))
 	grains := converge(t, first, crashes, hangs)
 	require.Empty(t, first.ask(t, "lost", ""))
+	require.Equal(t, "<nil>", first.ask(t, "unload", ""))
+	overlaps, err := counters.TakeOverlaps(store)
+	require.NoError(t, err)
+	require.Zero(t, overlaps)
 
 	t.Log("the pod of a frozen member is deleted")
 	first.ask(t, "watch", grains[hangs.address()])

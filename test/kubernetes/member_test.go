@@ -27,6 +27,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/grain"
 	"railyard/rail"
+	"railyard/test/internal/counters"
 )
 
 const kind = "locator"
@@ -66,6 +67,8 @@ type member struct {
 	*cluster.Cluster
 	node       *actors.Node
 	terminated atomic.Bool
+	app        *counters.App
+	unload     func() error
 }
 
 // join is the start-up code of docs/deploy/kubernetes.yaml.
@@ -95,9 +98,11 @@ func join() *member {
 			ctx.Respond(wrapperspb.String(ctx.Self().Address))
 		}
 	}))
-	c := cluster.New(system, cluster.Configure(name, provider, grain.Lookup(node), actors.ClusterRemote(node), cluster.WithKinds(locator)))
-	c.StartMember()
-	return &member{Cluster: c, node: node}
+	app := &counters.App{Store: os.Getenv("TEST_STORE"), Node: node}
+	app.Cluster = cluster.New(system,
+		cluster.Configure(name, provider, grain.Lookup(node), actors.ClusterRemote(node), cluster.WithKinds(locator, app.Kind())))
+	app.Cluster.StartMember()
+	return &member{Cluster: app.Cluster, node: node, app: app}
 }
 
 func (m *member) do(command, identity string) string {
@@ -129,6 +134,11 @@ func (m *member) do(command, identity string) string {
 		return fmt.Sprint(m.terminated.Load())
 	case "lost":
 		return strings.Join(m.node.Snapshot().LostPeers, " ")
+	case "load":
+		m.unload = m.app.StartLoad()
+		return "ok"
+	case "unload":
+		return fmt.Sprint(m.unload())
 	case "leave":
 		m.Shutdown(true)
 		return fmt.Sprint(m.node.Shutdown(context.Background()))

@@ -74,7 +74,8 @@ func (p *pod) environment(t *testing.T) []string {
 // run starts the container's process in namespaces of its own, and reports it ready.
 func (p *pod) run(t *testing.T) {
 	cmd := exec.Command(os.Args[0], "member")
-	cmd.Env = append(p.environment(t), "TEST_HOSTNAME="+p.Name, "TEST_TOKEN="+p.token(t), "TEST_CA="+string(p.server.ca))
+	cmd.Env = append(p.environment(t), "TEST_HOSTNAME="+p.Name, "TEST_TOKEN="+p.token(t), "TEST_CA="+string(p.server.ca),
+		"TEST_STORE="+os.Getenv("TEST_STORE"))
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags:  syscall.CLONE_NEWUSER | syscall.CLONE_NEWNS | syscall.CLONE_NEWUTS,
 		UidMappings: []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}},
