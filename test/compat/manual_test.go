@@ -152,8 +152,12 @@ func TestInstallAndRunTheOtherPrograms(t *testing.T) {
 func TestInstallAndTestTheGrain(t *testing.T) {
 	install := "go mod init app\n" + newReader(t, "README.md").blocks("sh")[0]
 	r := &reader{&user{t: t, dir: t.TempDir()}, readFile(t, current.dir, "docs/guides/clusters.md")} // its ports are those of actorstest
-	r.save(r.blocks("go")[:2]...)
-	require.Contains(t, r.sh(install+"go test -vet=off -v"), "--- PASS: TestCartSurvives ")
+	blocks := r.blocks("go")
+	call := "// call.go\npackage shop\n" +
+		`import ("context"; "github.com/asynkron/protoactor-go/actor"; "github.com/asynkron/protoactor-go/cluster"; ` +
+		`"railyard/actors"; "railyard/actors/grain")` + "\nfunc _(c actor.Context) {\n" + blocks[1] + "}\n"
+	r.save(blocks[0], call, blocks[2], blocks[3])
+	require.Regexp(t, "(?s)--- PASS: TestCartSurvives .*--- PASS: TestSchedulerSurvivesACrash ", r.sh(install+"go test -vet=off -v"))
 }
 
 func TestInstallAndMoveAFile(t *testing.T) {
@@ -171,7 +175,7 @@ var testedElsewhere = map[string]int{
 	"docs/guides/README.md":   1, // setup.go
 	"docs/guides/server.md":   1,
 	"docs/guides/testing.md":  2,
-	"docs/guides/clusters.md": 2,
+	"docs/guides/clusters.md": 3,
 }
 
 // Every other Go file in the manual is run together with setup.go, and must print what its page shows.
