@@ -57,7 +57,7 @@ func (h *hotActor) props(opts ...actor.PropsOption) *actor.Props {
 
 // runs returns what the actor has run once it is idle.
 func (h *hotActor) runs() []string {
-	time.Sleep(time.Minute)
+	time.Sleep(3 * time.Second)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.ran

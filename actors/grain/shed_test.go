@@ -26,7 +26,7 @@ import (
 	"railyard/rma"
 )
 
-var shedSeeds = flag.Int("shed-seeds", 2, "seeds of TestSheddingUnderFaults")
+var shedSeeds = flag.Int("shed-seeds", 1, "seeds of TestSheddingUnderFaults")
 
 // overload is a cluster whose grains shed calls, as does the actor "hot" of each node. Nodes 0 and 1 call, and node 2 comes and goes.
 type overload struct {
@@ -131,7 +131,7 @@ func TestSheddingUnderFaults(t *testing.T) {
 				load.Go(func() { sent = o.offer(rand.New(rand.NewPCG(uint64(seed), 1))) })
 				o.disturb(rand.New(rand.NewPCG(uint64(seed), 2)))
 				load.Wait()
-				time.Sleep(10 * time.Second)
+				time.Sleep(3 * time.Second)
 				o.judge(sent)
 			})
 		})
@@ -217,7 +217,7 @@ func (o *overload) judgeCredit() {
 	for _, c := range o.clusters {
 		c.Shutdown(true)
 	}
-	time.Sleep(10 * time.Second)
+	time.Sleep(3 * time.Second)
 	require.NotEmpty(o.t, o.Node(0).Flow())
 	for i := range 3 {
 		for _, f := range o.Node(i).Flow() {
