@@ -58,7 +58,7 @@ func (l *lookup) divertTopologies() error {
 	}
 	private.ActorSystem = &system
 	private.Config = &config
-	reflect.ValueOf(c.MemberList).Elem().Set(reflect.ValueOf(cluster.NewMemberList(&private)).Elem()) // the application may hold the pointer
+	reflect.ValueOf(c.MemberList).Elem().Set(reflect.ValueOf(cluster.NewMemberList(&private)).Elem()) // others may hold the pointer
 	*gossiping = &private
 	views.Attach(clustering.FromMemberList)
 	go announce(l.life, c.ActorSystem, latest)
@@ -94,7 +94,8 @@ func announce(ctx context.Context, system *actor.ActorSystem, latest <-chan clus
 			continue
 		}
 		t := &cluster.ClusterTopology{
-			TopologyHash: now.TopologyHash(), Members: now.Members(), Joined: now.Except(before).Members(), Left: before.Except(now).Members(),
+			TopologyHash: now.TopologyHash(), Members: now.Members(),
+			Joined: now.Except(before).Members(), Left: before.Except(now).Members(),
 		}
 		before = now
 		for _, m := range t.GetLeft() {

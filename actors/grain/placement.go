@@ -49,7 +49,8 @@ func newPlacement(l *lookup) *placement {
 		relays: make(chan struct{}, maxWaiting),
 	}
 	for _, name := range l.cluster.GetClusterKinds() {
-		p.kinds[name] = &kind{ActivatedKind: l.cluster.GetClusterKind(name), counts: l.hooks.Census.AddKind(name), turn: make(chan struct{}, 1)}
+		counts := l.hooks.Census.AddKind(name)
+		p.kinds[name] = &kind{ActivatedKind: l.cluster.GetClusterKind(name), counts: counts, turn: make(chan struct{}, 1)}
 	}
 	return p
 }

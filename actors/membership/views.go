@@ -39,7 +39,8 @@ func (v *views) publish(members cluster.Members) {
 	v.latest <- members
 	left := v.last.Except(view).Members()
 	v.last = view
-	v.node.Publish(clustering.FromProvider, &cluster.ClusterTopology{TopologyHash: view.TopologyHash(), Members: view.Members(), Left: left})
+	topology := &cluster.ClusterTopology{TopologyHash: view.TopologyHash(), Members: view.Members(), Left: left}
+	v.node.Publish(clustering.FromProvider, topology)
 }
 
 func (v *views) close() { close(v.latest) }

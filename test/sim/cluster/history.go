@@ -31,7 +31,8 @@ type profile struct {
 
 var profiles = map[string]profile{
 	"": {episodes: []func(*world){
-		(*world).planned, (*world).planned, (*world).outage, (*world).outage, (*world).shortCut, (*world).mixed, (*world).mixed, (*world).mixed,
+		(*world).planned, (*world).planned, (*world).outage, (*world).outage, (*world).shortCut,
+		(*world).mixed, (*world).mixed, (*world).mixed,
 	}},
 	"planned": {episodes: []func(*world){(*world).planned}},
 	"outages": {episodes: []func(*world){(*world).outage}},

@@ -115,7 +115,8 @@ func (w *world) checkSums() {
 	defer w.mu.Unlock()
 	for number, stored := range w.stored {
 		if confirmed := len(w.confirmed[number]); stored < confirmed || stored > confirmed+w.unknown[number] {
-			w.failLocked("writes", "grain %d has %d, after %d confirmed and %d unknown increments", number, stored, confirmed, w.unknown[number])
+			w.failLocked("writes", "grain %d has %d, after %d confirmed and %d unknown increments",
+				number, stored, confirmed, w.unknown[number])
 		}
 	}
 }
