@@ -51,3 +51,20 @@ func TestALostQuorumNamesAShortageOfCPUTime(t *testing.T) {
 		require.Equal(t, want, strings.Count(lost[0].Context[0].String, "short of CPU time"))
 	}
 }
+
+// memberlist's gossip rarely reaches a client while it takes many that have ended for alive.
+func TestAnAnswerShowsThatTheAskerLacksAMember(t *testing.T) {
+	a, b, now := pair()
+	lacks := func() bool {
+		answer, _ := b.receive(now, a.greeting(now, b.address))
+		_, unknown := a.receive(now, answer)
+		return unknown
+	}
+	require.False(t, lacks())
+	c := testRoster("c:1", "C")
+	b.meet(now, c)
+	c.ping(now, b, 0)
+	require.True(t, lacks())
+	a.meet(now, c)
+	require.False(t, lacks())
+}

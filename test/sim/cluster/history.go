@@ -190,6 +190,10 @@ func (w *world) outage() {
 	w.repair()
 	time.Sleep(6 * time.Second)
 	w.requireKept(before, majority)
+	if absent := w.nodes(false); len(absent) > 0 { // the clients that have ended must not keep a newcomer from the remaining one
+		w.start(absent[0])
+		w.awaitAgreement(timeout, w.nodes(true), w.size)
+	}
 }
 
 // awaitRemoval requires that the majority drops the failed members from its views in time.
