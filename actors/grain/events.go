@@ -10,7 +10,6 @@ import (
 	"github.com/asynkron/protoactor-go/remote"
 
 	"railyard/actors/internal/clustering"
-	"railyard/internal/callback"
 	"railyard/internal/protoactor"
 )
 
@@ -19,13 +18,13 @@ import (
 // HandleFailure implements actor.SupervisorStrategy. The default strategy publishes an event, and then only sends to the failed grain.
 func (*placement) HandleFailure(system *actor.ActorSystem, supervisor actor.Supervisor, grain *actor.PID, restarts *actor.RestartStatistics,
 	reason, message any) {
-	go actor.DefaultSupervisorStrategy().HandleFailure(callback.Guarded(system), supervisor, grain, restarts, reason, message)
+	go actor.DefaultSupervisorStrategy().HandleFailure(system, supervisor, grain, restarts, reason, message)
 }
 
 // publishStops is an actor that publishes the stops of this member's grains, in their order.
 func publishStops(c actor.Context) {
 	if event, ok := c.Message().(*cluster.ActivationTerminated); ok {
-		callback.Publish(c.ActorSystem(), event)
+		c.ActorSystem().EventStream.Publish(event)
 	}
 }
 
@@ -99,8 +98,8 @@ func announce(ctx context.Context, system *actor.ActorSystem, latest <-chan clus
 		}
 		before = now
 		for _, m := range t.GetLeft() {
-			callback.Publish(system, &remote.EndpointTerminatedEvent{Address: m.Address()})
+			system.EventStream.Publish(&remote.EndpointTerminatedEvent{Address: m.Address()})
 		}
-		callback.Publish(system, t)
+		system.EventStream.Publish(t)
 	}
 }

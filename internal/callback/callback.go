@@ -87,9 +87,3 @@ func GuardSubscribers(system *actor.ActorSystem) {
 		return result
 	})
 }
-
-// Publish is EventStream.Publish, whose subscribers a node has guarded.
-func Publish(system *actor.ActorSystem, event any) { system.EventStream.Publish(event) }
-
-// Guarded returns the system, whose subscribers a node has guarded.
-func Guarded(system *actor.ActorSystem) *actor.ActorSystem { return system }
