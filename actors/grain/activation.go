@@ -16,11 +16,11 @@ import (
 // This file has the placement actor's side of an activation's life.
 
 const (
-	// awaitLimit is how long a move waits for a grain's Awaits. The rest of leaveLimit is for its clean-up.
-	awaitLimit = leaveLimit - time.Second
-	// mixedAwaitLimit replaces that while a member has v0.10.0. Such a member may start no grain until all others have stopped, so an
-	// Await that calls one would never end.
-	mixedAwaitLimit = 250 * time.Millisecond
+	// awaitLimit is how long a move waits for a grain's Awaits.
+	awaitLimit = 9 * time.Second
+	// briefAwaitLimit replaces that if the cluster's Shutdown is not graceful, and while a member has v0.10.0. Such a member may start no
+	// grain until all others have stopped, so an Await that calls one would never end.
+	briefAwaitLimit = 250 * time.Millisecond
 )
 
 var errMoved = errors.New("the grain has moved while it was starting")

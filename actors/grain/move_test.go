@@ -3,17 +3,20 @@ package grain_test
 import (
 	"context"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/actors/grain"
 	"railyard/actors/internal/clusterpb"
 	"railyard/internal/support/bubble"
 	"railyard/snapshot"
@@ -50,6 +53,9 @@ func TestEndlessAwaitDelaysOnlyItsGrainAndIsNamed(t *testing.T) {
 		require.Equal(f.t, snapshot.MemberLeaving, f.Node(0).Snapshot().Members[2].State)
 		_, err := f.ask(identity, "locator", "where", 100*time.Millisecond)
 		require.NoError(f.t, err)
+		_, err = f.ask(identity, "kind", "where", 100*time.Millisecond)
+		require.NoError(f.t, err, "the old activation still answers those who know it")
+		f.clusters[client].PidCache.Remove(identity, "kind")
 		began := time.Now()
 		_, err = f.ask(identity, "kind", "where", time.Minute)
 		require.NoError(f.t, err)
@@ -141,5 +147,92 @@ func TestMoveWaitsOnlyBrieflyBesideTheFirstFormat(t *testing.T) {
 		began := time.Now()
 		c.Shutdown(true)
 		require.InDelta(t, 2.25, time.Since(began).Seconds(), 0.1, "protoactor sleeps for 2 s")
+	})
+}
+
+// A long poll needs a later message to its own grain.
+func TestMovingGrainGetsThePostThatItsPollAwaits(t *testing.T) {
+	onFarm(t, oneKind(func(*actor.ActorSystem) actor.Actor {
+		posted := make(chan struct{})
+		return actor.ReceiveFunc(func(c actor.Context) {
+			switch c.Message().(type) {
+			case *emptypb.Empty:
+				actors.Await(c, func(context.Context) (struct{}, error) { return <-posted, nil }, func(struct{}, error) { c.Respond(nil) })
+			case []byte:
+				close(posted)
+				locator(c)
+			}
+		})
+	}), func(f *farm) {
+		identity, polled, left := f.ownedBy(2, 1)[0], make(chan error, 1), make(chan time.Duration, 1)
+		go func() {
+			_, err := grain.Ask[any](f.t.Context(), f.Node(client).Node, f.clusters[client], identity, "kind", new(emptypb.Empty))
+			polled <- err
+		}()
+		time.AfterFunc(time.Second, func() { left <- f.leave(2) })
+		time.Sleep(2 * time.Second)
+		_, err := f.ask(identity, "kind", "post", 100*time.Millisecond)
+		require.NoError(f.t, err)
+		require.NoError(f.t, <-polled)
+		require.Less(f.t, <-left, 3500*time.Millisecond)
+	})
+}
+
+func TestLeaveGivesCleanUpItsTimeAfterAwaits(t *testing.T) {
+	for name, test := range map[string]struct {
+		receive       actor.ReceiveFunc
+		cleanUp, want time.Duration
+	}{
+		"slow after an Await":  {endless, 9 * time.Second, 18 * time.Second},
+		"stuck after an Await": {endless, time.Minute, 19 * time.Second},
+		"stuck":                {locator, time.Minute, 10 * time.Second},
+	} {
+		onFarm(t, receiving(func(c actor.Context) {
+			if _, ok := c.Message().(*actor.Stopping); ok {
+				time.Sleep(test.cleanUp)
+			}
+			test.receive(c)
+		}), func(f *farm) {
+			_, err := f.ask(f.ownedBy(2, 1)[0], "kind", "where", time.Second)
+			require.NoError(f.t, err)
+			began := time.Now()
+			f.clusters[2].Shutdown(true)
+			require.InDelta(f.t, test.want.Seconds()+2, time.Since(began).Seconds(), 0.5, name) // protoactor sleeps for 2 s
+			time.Sleep(test.cleanUp)
+		})
+	}
+}
+
+func TestAbruptShutdownDoesNotWaitForAwaits(t *testing.T) {
+	onFarm(t, receiving(endless), func(f *farm) {
+		_, err := f.ask(f.ownedBy(2, 1)[0], "kind", "where", time.Second)
+		require.NoError(f.t, err)
+		f.clusters[2].Shutdown(false)
+		time.Sleep(600 * time.Millisecond)
+		require.EqualValues(f.t, 1, f.Node(0).Snapshot().Cluster.Left)
+	})
+}
+
+func TestWholeClusterStopsSoonAmidNestedCalls(t *testing.T) {
+	onFarm(t, receiving(func(c actor.Context) {
+		if _, ok := c.Message().([]byte); ok {
+			actors.Await(c, func(ctx context.Context) ([]byte, error) {
+				time.Sleep(time.Second)
+				return grain.Ask[[]byte](ctx, actors.NodeOf(c), cluster.GetCluster(c.ActorSystem()), "next", "locator", []byte("where"))
+			}, func(_ []byte, err error) { c.Respond(err) })
+		}
+	}), func(f *farm) {
+		var stopping sync.WaitGroup
+		for i := range 3 {
+			stopping.Go(func() {
+				time.Sleep(500 * time.Millisecond)
+				began := time.Now()
+				f.clusters[i].Shutdown(true)
+				assert.Less(t, time.Since(began), 4*time.Second)
+			})
+		}
+		_, err := f.ask("first", "kind", "pass it on", time.Minute)
+		stopping.Wait()
+		require.ErrorContains(f.t, err, "are leaving the cluster")
 	})
 }

@@ -33,15 +33,6 @@ type grainKey struct{ kind, identity string }
 
 func keyOf(id *cluster.ClusterIdentity) grainKey { return grainKey{id.GetKind(), id.GetIdentity()} }
 
-// leave hands all grains over for good. After that, stopped is closed, or with last the placement actor stops.
-type leave struct {
-	stopped chan struct{}
-	last    bool
-}
-
-// departure ends a leaver's polls, which its node's Shutdown would wait for.
-type departure struct{}
-
 func newPlacement(l *lookup) *placement {
 	p := &placement{
 		lookup: l, claims: claims{self: l.node.Address(), current: own(l.life, noView)}, kinds: make(map[string]*kind),
@@ -78,24 +69,19 @@ func (p *placement) Receive(c actor.Context) {
 	case *actor.Terminated:
 		p.noteStop(m.GetWho())
 	case leave:
-		p.leaving = true
 		p.leaves = append(p.leaves, m)
+		p.leaving = true
 		p.adopt(p.claims.current.view, p.claims.current.isLeaver)
+	case haste:
+		p.hurry(0)
+	case overdue:
+		m.extend <- p.awaitsHaveDelayed()
 	case departure:
 		p.claims.current.end()
 	}
-	if len(p.grains) > 0 {
-		return
+	if len(p.grains) == 0 {
+		p.finishLeaves(c)
 	}
-	for _, l := range p.leaves {
-		if l.last {
-			c.Stop(c.Self())
-			c.Poison(p.events)
-		} else {
-			close(l.stopped)
-		}
-	}
-	p.leaves = nil
 }
 
 // adopt follows a change of the members, or of those among them that leave. It lets go of the grains that are now another's.
@@ -110,6 +96,9 @@ func (p *placement) adopt(members *view, leaving func(*cluster.Member) bool) {
 	}))
 	for address := range v.leavers {
 		p.hooks.Census.SetLeaving(v.members[address].GetId())
+	}
+	if p.leaving {
+		p.heirs.Store(v.view)
 	}
 	p.claims.quorum = p.hooks.Status().Quorum
 	p.claims.change(v)
@@ -145,7 +134,7 @@ func (p *placement) note(a *answer) {
 	if a.claim != nil {
 		p.learnLeavers(a.claim) // first, because the answer does not count for the view that follows from it
 		if a.claim.earlier {
-			p.hurry(mixedAwaitLimit)
+			p.hurry(briefAwaitLimit)
 		}
 	}
 	p.claims.note(a)

@@ -59,7 +59,7 @@ func (js *Jobs) begin(t *Turn) {
 	}
 	t.job = &job{life: l, turns: 1}
 	js.open[t.job] = struct{}{}
-	l.pill.open.Add(1)
+	l.pill.noteJob(t.context.Message())
 	if js.delaying {
 		t.job.delayPill()
 	}

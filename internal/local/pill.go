@@ -1,6 +1,8 @@
 package local
 
 import (
+	"reflect"
+	"slices"
 	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -12,7 +14,26 @@ type delayedPill struct {
 	open    atomic.Int32 // all the actor's jobs
 	moving  atomic.Bool  // all jobs delay it
 	waiting atomic.Bool  // the actor has reached it
-	message any          // Owner: the actor's goroutine.
+	waited  atomic.Bool  // it has been waiting at some time
+	// Owner of the rest: the actor's goroutine.
+	message any
+	// beginJobs has the types of the messages that have begun a job.
+	beginJobs []reflect.Type
+}
+
+func (p *delayedPill) noteJob(message any) {
+	p.open.Add(1)
+	if t := reflect.TypeOf(message); !slices.Contains(p.beginJobs, t) {
+		p.beginJobs = append(p.beginJobs, t)
+	}
+}
+
+// admits reports whether a message passes the waiting pill of a move. The jobs may need it, as a long poll needs the next post. But those
+// of a type that has begun a job stay behind, or a busy actor would never stop.
+func (p *delayedPill) admits(message any) bool {
+	message = actor.UnwrapEnvelopeMessage(message)
+	_, poison := message.(*actor.PoisonPill)
+	return !poison && p.moving.Load() && p.open.Load() > 0 && !slices.Contains(p.beginJobs, reflect.TypeOf(message))
 }
 
 func (p *delayedPill) delayed() bool {
@@ -20,7 +41,7 @@ func (p *delayedPill) delayed() bool {
 }
 
 // passPill returns the user message that the actor gets now, or nil. Messages behind a waiting pill are dead letters, as they would be
-// if the actor had stopped.
+// if the actor had stopped, unless the pill admits them.
 func (l *Life) passPill(message any) any {
 	p := &l.pill
 	if p.message == nil {
@@ -29,7 +50,11 @@ func (l *Life) passPill(message any) any {
 		}
 		p.message = message
 		p.waiting.Store(true) // before the jobs are read: the last job then either sees this, or has ended
+		p.waited.Store(true)
 	} else if _, own := message.(wakeUp); !own {
+		if p.admits(message) {
+			return message
+		}
 		l.deadLetter(message)
 	}
 	if p.delayed() {
@@ -69,6 +94,9 @@ func (m Move) WaitForJobs(wait bool) {
 		m.life.wakePill()
 	}
 }
+
+// HasWaited reports whether jobs have delayed the actor's PoisonPill.
+func (m Move) HasWaited() bool { return m.life != nil && m.life.pill.waited.Load() }
 
 // returnsToSender reports whether a message that the stopped actor discards becomes a dead letter.
 func (l *Life) returnsToSender(message any) bool {
