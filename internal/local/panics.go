@@ -31,7 +31,8 @@ func TracePanics(id string, process actor.Process) {
 	}
 }
 
-// PanicReported follows a supervisor's decision, and reports whether Incidents has had the panic. It gives the actor hooks for the next one.
+// PanicReported follows a supervisor's decision, and reports whether Incidents has had the panic. It gives the actor hooks for the next
+// one.
 func PanicReported(process actor.Process) bool {
 	l := follow(process)
 	return l != nil && l.panics.reported.Swap(false)
