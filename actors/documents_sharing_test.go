@@ -60,15 +60,18 @@ func withImporters(t *testing.T, clients int, test func(t *testing.T, c *actorst
 
 func TestDecodingIsBoundedForAllPeersTogether(t *testing.T) {
 	const clients = 5
-	for _, size := range []int{33 << 10, 257 << 10} {
+	for size, later := range map[int]int{33 << 10: clients, 257 << 10: 2} { // a short one that takes so long is taken to wait for I/O
 		withImporters(t, clients, func(t *testing.T, c *actorstest.Cluster, codec *documentCodec) {
 			cpus := runtime.GOMAXPROCS(0) // the bubble may have lowered it
 			for i := range clients * cpus {
 				c.Node(1+i%clients).System.Root.Send(serving(c.Node(0), respond), make(document, size))
 			}
-			time.Sleep(900 * time.Millisecond)
+			time.Sleep(15 * time.Millisecond)
 			most, _ := codec.calls()
 			require.Equal(t, 2*cpus, most)
+			time.Sleep(900 * time.Millisecond)
+			most, _ = codec.calls()
+			require.Equal(t, later*cpus, most)
 			time.Sleep(time.Minute)
 			_, order := codec.calls()
 			require.Len(t, order, clients*cpus)

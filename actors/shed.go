@@ -2,13 +2,16 @@ package actors
 
 import (
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors/internal/request"
 	"railyard/endpoint"
+	"railyard/endpoint/session"
 	"railyard/internal/cause"
+	"railyard/internal/local"
 	"railyard/internal/protoactor"
 )
 
@@ -18,7 +21,7 @@ var ErrOverloaded = request.ErrOverloaded
 
 // ShedAfter makes an actor refuse each call that has waited at its node for longer than d, so that it answers the others in time. The call
 // does not run, and fails with [ErrOverloaded] when its turn comes. Choose d well below the callers' deadline. A d that is not positive
-// turns this off.
+// turns this off. The wait for the decoding of other messages counts too.
 //
 //	props := actor.PropsFromProducer(newPrices, actors.ShedAfter(50*time.Millisecond))
 //
@@ -39,6 +42,22 @@ func (recorder) Shed(system *actor.ActorSystem, id string) {
 	if n, ok := system.Extensions.Get(extensionID).(*Node); ok {
 		n.records.incidents.Shed(id)
 	}
+}
+
+// shedUndecoded refuses a peer's own call that has waited too long for a decoder, and reports whether it has. Decoding it first would keep
+// the later ones waiting just as long.
+func (n *Node) shedUndecoded(from *endpoint.Endpoint, d *session.Delivery, waited time.Duration) bool {
+	id, sender := n.names.local(d.Target.S), n.senderOfDelivery(d)
+	if !isCall(sender.GetId()) || sender.GetAddress() != from.Address() || strings.HasPrefix(id, reservedPrefix) {
+		return false
+	}
+	process, _ := n.system.ProcessRegistry.GetLocal(id)
+	if limit := local.WaitLimit(process); limit == 0 || waited <= limit {
+		return false
+	}
+	n.records.incidents.Shed(id)
+	n.peer(sender.GetAddress()).process(sender.GetId()).reportOverload()
+	return true
 }
 
 // reportOverload tells the call or future that p stands for that its request was refused. It never waits.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -277,6 +278,7 @@ func TestWhatFollowsAnAnswerIsNotShed(t *testing.T) {
 			c.Respond(c.Message())
 			c.Forward(s.pid)
 		})), "copy"))
+		synctest.Wait() // for the forward
 		for _, node := range []int{0, 2} {
 			require.NoError(t, s.ask(s.spawn(node, front(func(c actor.Context) {
 				notification := &actor.MessageEnvelope{Message: c.Message(), Sender: c.Sender()}

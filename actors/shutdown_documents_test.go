@@ -2,6 +2,7 @@ package actors_test
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -115,6 +116,20 @@ func TestDecoderThatHangsDelaysTheStopOfNoOtherSpawnedActor(t *testing.T) {
 		require.Error(t, <-ended)
 		require.Equal(t, []byte{workerStopped}, s.results())
 		require.Error(t, <-lost)
+	})
+}
+
+func TestEachDocumentOfABacklogThatOutlastsShutdownIsProcessedOrReported(t *testing.T) {
+	withWorkers(t, func(t *testing.T, s *workerSite) {
+		const count = 10
+		lost := causes(s.client)
+		s.dispatch(t, slices.Repeat([]document{largeDocument(1)}, count)...)
+		require.NoError(t, s.server.Shutdown(within(t, 9*time.Second)))
+		time.Sleep(5 * time.Minute)
+		results := s.results()
+		require.EqualValues(t, workerStopped, results[len(results)-1])
+		require.NotEmpty(t, lost)
+		require.Equal(t, count, len(results)-1+len(lost))
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -82,6 +83,17 @@ func (s *spawnedActors) poison() {
 		if s.undecoded[id] == nil && id != spawn.ActivatorID { // which stops after its last child
 			s.poisonOne(id)
 		}
+	}
+}
+
+// poisonRestAfter calls poisonRest when its result is called, or after the limit, so that an actor behind a decoder that hangs still stops.
+// Until then, a session may confirm the message that it is decoding. The caller must not use s meanwhile.
+func (s *spawnedActors) poisonRestAfter(limit time.Duration) (now func()) {
+	once := sync.OnceFunc(s.poisonRest)
+	timer := time.AfterFunc(limit, once)
+	return func() {
+		timer.Stop()
+		once()
 	}
 }
 

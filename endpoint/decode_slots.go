@@ -12,8 +12,11 @@ const (
 	peerSlots, nodeSlots = 1, 2
 	// shortMessage is the size up to which JSON is decoded within a time slice. Such messages have slots of their own.
 	shortMessage = 256 << 10
-	// slotLease is how long one message may keep its slot. A decoder that never returns must not stop the messages for other actors.
-	slotLease = 2 * time.Second
+	// slotTime is how long one message may keep its slots. A decoder that never returns must not stop the messages for other actors.
+	slotTime = 2 * time.Second
+	// shortSlotTime replaces that for the node's slot of a short message. A decoder that needs longer is most likely waiting for I/O, and
+	// would hold up other peers while the CPUs are idle.
+	shortSlotTime = 20 * time.Millisecond
 )
 
 // decodeSlots has an element for each message that is being decoded. Those that wait get their slots in turn.
@@ -24,15 +27,18 @@ func newDecodeSlots(perCPU int) decodeSlots {
 	return decodeSlots{short: make(chan struct{}, count), long: make(chan struct{}, count)}
 }
 
-func (s decodeSlots) forSize(bytes int) chan struct{} {
-	if bytes <= shortMessage {
-		return s.short
-	}
-	return s.long
+// decodeSlot is what one message needs of its peer's slots, and of its node's.
+type decodeSlot struct {
+	peer, node chan struct{}
+	nodeTime   time.Duration
 }
 
-// decodeSlot is what one message needs of its peer's slots, and of its node's.
-type decodeSlot struct{ peer, node chan struct{} }
+func newDecodeSlot(peer, node decodeSlots, bytes int) decodeSlot {
+	if bytes <= shortMessage {
+		return decodeSlot{peer.short, node.short, shortSlotTime}
+	}
+	return decodeSlot{peer.long, node.long, slotTime}
+}
 
 // acquire reports false if ended is closed first. It takes the peer's slot first, so that one peer cannot fill the node's queue.
 func (s decodeSlot) acquire(ended <-chan struct{}) bool {
@@ -53,4 +59,21 @@ func (s decodeSlot) acquire(ended <-chan struct{}) bool {
 func (s decodeSlot) release() {
 	<-s.node
 	<-s.peer
+}
+
+// use runs a decoder, and frees each of the slots when that returns or its time is up.
+func (s decodeSlot) use(decode func()) {
+	defer freeAfter(s.peer, slotTime)()
+	defer freeAfter(s.node, s.nodeTime)()
+	decode()
+}
+
+// freeAfter frees a slot after that time, or when its result is called.
+func freeAfter(slot chan struct{}, limit time.Duration) (free func()) {
+	timer := time.AfterFunc(limit, func() { <-slot })
+	return func() {
+		if timer.Stop() {
+			<-slot
+		}
+	}
 }

@@ -1,6 +1,8 @@
 package local
 
 import (
+	"time"
+
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/internal/peerclock"
@@ -20,4 +22,12 @@ func (l *Life) shed(request Request, message any) bool {
 	Incidents.Shed(l.System, l.Self.Id) // first, so that the count is never behind what callers have seen
 	request.Shed()
 	return true
+}
+
+// WaitLimit returns that of an actor which is about to get a request, or 0. It may be called in any goroutine.
+func WaitLimit(process actor.Process) time.Duration {
+	if l := follow(process); l != nil {
+		return l.WaitLimit
+	}
+	return 0
 }

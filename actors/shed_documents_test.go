@@ -1,0 +1,43 @@
+package actors_test
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"railyard/actors"
+)
+
+// Each document takes a second to decode, which is longer than the actor's limit, and four arrive in that time.
+func TestActorShedsCallsThatWaitForADecoder(t *testing.T) {
+	withDocuments(t, 2, func(t *testing.T, s *documentSite) {
+		const count = 80
+		var ran, answered atomic.Int64
+		hot := s.server.System.Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
+			if _, ok := c.Message().(document); ok {
+				ran.Add(1)
+				c.Respond(nil)
+			}
+		}, actors.ShedAfter(600*time.Millisecond)))
+		var calls sync.WaitGroup
+		for range count {
+			calls.Go(func() {
+				if _, err := s.client.Ask(within(t, 3*time.Second), s.server.PID(hot.GetId()), largeDocument(1)); !errors.Is(err, actors.ErrOverloaded) {
+					assert.NoError(t, err)
+					answered.Add(1)
+				}
+			})
+			time.Sleep(250 * time.Millisecond)
+		}
+		calls.Wait()
+		require.InDelta(t, count/4, answered.Load(), 2)
+		require.Equal(t, ran.Load(), answered.Load())
+		require.EqualValues(t, count-answered.Load(), s.server.Snapshot().Actors.Shed)
+	})
+}
