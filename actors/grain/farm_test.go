@@ -109,7 +109,11 @@ func (f *farm) ask(identity, kind, request string, limit time.Duration) (string,
 // ownedBy returns identities whose grains belong to a member while all three are there.
 func (f *farm) ownedBy(member, count int) (identities []string) {
 	owners := cluster.NewRendezvous()
-	owners.UpdateMembers(f.clusters[client].MemberList.Members().Members())
+	var members cluster.Members
+	for i := range client {
+		members = append(members, &cluster.Member{Id: fmt.Sprint(i), Host: fmt.Sprint("node", i, "-rail0"), Port: 7400, Kinds: []string{"kind"}})
+	}
+	owners.UpdateMembers(members)
 	for i := 0; len(identities) < count; i++ {
 		if identity := fmt.Sprint(i, "-grain"); owners.GetByClusterIdentity(cluster.NewClusterIdentity(identity, "kind")) == f.Address(member, 0) {
 			identities = append(identities, identity)

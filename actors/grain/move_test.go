@@ -117,7 +117,7 @@ func TestLeaverRelaysNoGrainThatItStillRuns(t *testing.T) {
 		}
 		join(0, "disthash")
 		leaver := join(1, "Lookup")
-		identity := (&farm{Cluster: nodes, clusters: [4]*cluster.Cluster{client: leaver}}).ownedBy(1, 1)[0]
+		identity := (&farm{Cluster: nodes}).ownedBy(1, 1)[0] // the absent third member changes nothing for it
 		require.NotNil(t, leaver.Get(identity, "kind"))
 		go leaver.Shutdown(true)
 		time.Sleep(time.Second)
