@@ -158,16 +158,23 @@ func TestShutdownKeepsItsDeadlineWhileItReportsDocuments(t *testing.T) {
 }
 
 func TestReportsAreDecodedForAMomentAfterTheDeadline(t *testing.T) {
-	withReports(t, nil, func(t *testing.T, c *actorstest.Cluster, to *actor.PID, _ *atomic.Int64) {
-		reported := make(chan any, 1)
-		c.Node(0).System.EventStream.Subscribe(func(event any) {
-			if u, ok := event.(*actors.MessageUndelivered); ok {
-				reported <- u.Message
-			}
-		})
-		c.Cut(1, 0)
-		c.Node(0).System.Root.Send(to, reportOf(1<<20))
-		require.Error(t, c.Node(0).Shutdown(within(t, time.Second)))
-		require.IsType(t, report{}, <-reported)
-	})
+	for name, trouble := range map[string]func(*actorstest.Cluster){
+		"one cable":   func(c *actorstest.Cluster) { c.Cut(1, 0) },
+		"silent peer": func(c *actorstest.Cluster) { c.Partition(1) },
+	} {
+		for _, limit := range []time.Duration{0, time.Second} {
+			withReports(t, nil, func(t *testing.T, c *actorstest.Cluster, to *actor.PID, _ *atomic.Int64) {
+				reported := make(chan any, 1)
+				c.Node(0).System.EventStream.Subscribe(func(event any) {
+					if u, ok := event.(*actors.MessageUndelivered); ok {
+						reported <- u.Message
+					}
+				})
+				trouble(c)
+				c.Node(0).System.Root.Send(to, reportOf(64<<10))
+				require.Error(t, c.Node(0).Shutdown(within(t, limit)))
+				require.IsType(t, report{}, <-reported, name)
+			})
+		}
+	}
 }
