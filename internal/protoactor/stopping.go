@@ -70,6 +70,9 @@ func (g *StopGuard) install(c actor.Context) {
 			publish(wordOf(receiver), *wordOf(&own)) // first, because the hooks copy the props
 			if t := g.Follow(c); t != nil {
 				t.atStop = guard
+				if own != nil { // hooks that came before Started, as a grain's do, have copied the guard
+					publish(wordOf(l.receiver.of(unsafe.Pointer(&t.props))), *wordOf(&own))
+				}
 			} else {
 				publish(wordOf(receiver), *wordOf(&guard))
 			}
