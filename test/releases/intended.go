@@ -22,6 +22,9 @@ var intended = []intention{
 	{cells: "server/(stopped|restarted)/.*/documents", figure: judge.NeighborGap, release: "v0.10.0",
 		reason: "principle 5: the client's Shutdown finishes its workers' documents, which v0.10.0 lost. Meanwhile its whole burst " +
 			"of calls reaches the actor that the neighbor calls too, as in the cell without trouble"},
+	{cells: "splitter/hung/restarts-early/documents", figure: judge.Failed, release: "v0.10.0",
+		reason: "principle 5: Shutdown finishes the workers' documents, which v0.10.0 lost. The parser gets one more archive, " +
+			"whose parts for the hung peer are reported"},
 }
 
 func (i intention) excuses(c program.Cell, figure judge.Figure, release string) bool {
