@@ -108,7 +108,7 @@ func TestLeaverRelaysNoGrainThatItStillRuns(t *testing.T) {
 				running.Add(-1)
 			}
 		}))
-		nodes, provider := actorstest.New(t, 2), roster{}
+		nodes, provider := actorstest.New(t, 2, actorstest.Links(time.Millisecond, 0)), roster{}
 		join := func(i int, lookup string) *cluster.Cluster {
 			n := nodes.Node(i)
 			c := cluster.New(n.System, cluster.Configure("test", provider, lookups[lookup](n.Node), actors.ClusterRemote(n.Node), cluster.WithKinds(kind)))

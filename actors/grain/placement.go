@@ -76,8 +76,8 @@ func (p *placement) Receive(c actor.Context) {
 		p.hurry(0)
 	case overdue:
 		m.extend <- p.awaitsHaveDelayed()
-	case departure:
-		p.claims.current.end()
+	case departure: // the relays of the new view go on
+		p.adopt(p.claims.current.view, p.claims.current.isLeaver)
 	}
 	if len(p.grains) == 0 {
 		p.finishLeaves(c)
