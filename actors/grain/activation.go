@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/internal/local"
+	"railyard/internal/protoactor"
 )
 
 // This file has the placement actor's side of an activation's life.
@@ -48,7 +49,7 @@ func (a *activation) actorID() string { return placementID + "/" + a.name }
 
 func (p *placement) start(c actor.Context, from caller, ask []string) {
 	id := from.GetClusterIdentity()
-	a := &activation{id: id, kind: p.kinds[id.GetKind()], name: id.GetIdentity() + c.ActorSystem().ProcessRegistry.NextId(),
+	a := &activation{id: id, kind: p.kinds[id.GetKind()], name: id.GetIdentity() + protoactor.NextID(c.ActorSystem()),
 		began: time.Now(), callers: []caller{from}}
 	p.grains[keyOf(id)] = a
 	p.byID[a.actorID()] = a
