@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rail"
 	"railyard/rail/verbs"
 )

@@ -9,7 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/actors/internal/spawn"
-	"railyard/internal/local"
+	"railyard/internal/protoactor/local"
 )
 
 // NodeOf returns the node of the actor's system, or nil if that has none. An actor from [Config.Kinds] always has one.

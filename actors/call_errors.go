@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"railyard/actors/internal/codec"
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rma"
 )
 

@@ -9,7 +9,7 @@ import (
 	"railyard/actors/internal/request"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/internal/protoactor"
 	"railyard/rma"
 )

@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"railyard/endpoint"
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rma"
 )
 

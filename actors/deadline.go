@@ -10,8 +10,8 @@ import (
 	"railyard/actors/internal/codec"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
-	"railyard/internal/hostapi"
-	"railyard/internal/peerclock"
+	"railyard/internal/base/peerclock"
+	"railyard/internal/bridge/hostapi"
 )
 
 // Deadline returns the time, on this node's clock, at which the caller of the current message stops waiting. It reports false unless the

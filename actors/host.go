@@ -9,9 +9,9 @@ import (
 	"railyard/actors/internal/stream"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
-	"railyard/internal/cause"
-	"railyard/internal/outbound"
-	"railyard/internal/peerclock"
+	"railyard/internal/base/cause"
+	"railyard/internal/base/peerclock"
+	"railyard/internal/flow/outbound"
 	"railyard/rma"
 )
 

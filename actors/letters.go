@@ -11,7 +11,7 @@ import (
 	"railyard/actors/internal/spawn"
 	"railyard/actors/internal/stream"
 	"railyard/endpoint"
-	"railyard/internal/peerclock"
+	"railyard/internal/base/peerclock"
 	"railyard/internal/protoactor"
 	"railyard/rma"
 	"railyard/wire"

@@ -13,7 +13,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 	"railyard/rma"
 )
 

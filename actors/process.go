@@ -12,10 +12,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"railyard/actors/internal/codec"
+	"railyard/actors/internal/latency"
 	"railyard/endpoint"
-	"railyard/internal/cause"
-	"railyard/internal/latency"
-	"railyard/internal/peerclock"
+	"railyard/internal/base/cause"
+	"railyard/internal/base/peerclock"
 	"railyard/rma"
 	"railyard/wire"
 )

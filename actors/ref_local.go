@@ -9,7 +9,7 @@ import (
 
 	"railyard/actors/internal/localcopy"
 	"railyard/endpoint"
-	"railyard/internal/local"
+	"railyard/internal/protoactor/local"
 	"railyard/rma"
 )
 

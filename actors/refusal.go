@@ -9,7 +9,7 @@ import (
 
 	"railyard/endpoint"
 	"railyard/endpoint/session"
-	"railyard/internal/escape"
+	"railyard/internal/base/escape"
 )
 
 // This file: how the sender's node learns that a message was refused where it arrived, by a message of the framework.

@@ -12,7 +12,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	connecting "railyard/actors/internal/connect"
-	"railyard/internal/hostapi"
+	"railyard/internal/bridge/hostapi"
 	"railyard/rma"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"railyard/actors/internal/request"
-	"railyard/internal/outbound"
+	"railyard/internal/flow/outbound"
 	"railyard/internal/protoactor"
 )
 

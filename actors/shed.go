@@ -10,9 +10,9 @@ import (
 	"railyard/actors/internal/request"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
-	"railyard/internal/cause"
-	"railyard/internal/local"
+	"railyard/internal/base/cause"
 	"railyard/internal/protoactor"
+	"railyard/internal/protoactor/local"
 )
 
 // ErrOverloaded means that a call has waited too long for an actor with [ShedAfter]. It has not run, and never will. Pause before you try

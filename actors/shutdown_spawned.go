@@ -11,7 +11,7 @@ import (
 
 	"railyard/actors/internal/spawn"
 	"railyard/endpoint"
-	"railyard/internal/hostapi"
+	"railyard/internal/bridge/hostapi"
 )
 
 // This file stops the actors that were spawned for peers, once they have processed the messages that have arrived for them.

@@ -7,9 +7,9 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/actors/internal/stream"
-	"railyard/internal/hostapi"
+	"railyard/internal/base/shutdown"
+	"railyard/internal/bridge/hostapi"
 	"railyard/internal/protoactor"
-	"railyard/internal/shutdown"
 )
 
 // This file lets the application use the puts that its node has confirmed before a shutdown.

@@ -12,9 +12,9 @@ import (
 	"railyard/actors/internal/spawn"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
-	"railyard/internal/cause"
-	"railyard/internal/feature"
-	"railyard/internal/hostapi"
+	"railyard/internal/base/cause"
+	"railyard/internal/bridge/feature"
+	"railyard/internal/bridge/hostapi"
 	"railyard/rail"
 	"railyard/rma"
 )

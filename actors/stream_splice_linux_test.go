@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"railyard/internal/splice"
+	"railyard/internal/base/splice"
 	"railyard/internal/support/certs"
 	"railyard/internal/support/testenv"
 	"railyard/snapshot"

@@ -15,7 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/metrics"
 	"railyard/rail"
 	"railyard/snapshot"

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"railyard/internal/escape"
+	"railyard/internal/base/escape"
 	"railyard/internal/problems"
 	"railyard/snapshot"
 )

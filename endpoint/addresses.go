@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"railyard/endpoint/internal/locate"
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rail"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/paths"
+	"railyard/internal/steering/paths"
 	"railyard/rail"
 	"railyard/rail/railtest"
 )

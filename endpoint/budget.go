@@ -6,8 +6,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/internal/hostapi"
-	"railyard/internal/outbound"
+	"railyard/internal/bridge/hostapi"
+	"railyard/internal/flow/outbound"
 )
 
 // This file connects an endpoint to its host's memory budget, if the host has one (hostapi.Governor).

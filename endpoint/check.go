@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"railyard/endpoint/internal/nics"
-	"railyard/internal/feature"
-	"railyard/internal/paths"
-	"railyard/internal/railset"
-	"railyard/internal/verbsapi"
+	"railyard/internal/bridge/feature"
+	"railyard/internal/bridge/verbsapi"
+	"railyard/internal/steering/paths"
+	"railyard/internal/steering/railset"
 	"railyard/rail"
 	"railyard/rma"
 )

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"railyard/internal/feature"
-	"railyard/internal/paths"
-	"railyard/internal/verbsapi"
+	"railyard/internal/bridge/feature"
+	"railyard/internal/bridge/verbsapi"
+	"railyard/internal/steering/paths"
 	"railyard/rail"
 )
 

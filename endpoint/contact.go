@@ -7,7 +7,7 @@ import (
 
 	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/internal/locate"
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rma"
 )
 

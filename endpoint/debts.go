@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"railyard/endpoint/session"
-	"railyard/internal/hostapi"
-	"railyard/internal/outbound"
+	"railyard/internal/bridge/hostapi"
+	"railyard/internal/flow/outbound"
 )
 
 // This file decides which messages a shutdown waits for, and which losses its result reports.

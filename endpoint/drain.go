@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"railyard/endpoint/internal/handshake"
-	"railyard/internal/paths"
-	"railyard/internal/railset"
-	"railyard/internal/shutdown"
+	"railyard/internal/base/shutdown"
+	"railyard/internal/steering/paths"
+	"railyard/internal/steering/railset"
 	"railyard/rail"
 	"railyard/rma"
 )

@@ -6,8 +6,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/internal/cause"
-	"railyard/internal/outbound"
+	"railyard/internal/base/cause"
+	"railyard/internal/flow/outbound"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"

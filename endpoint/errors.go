@@ -9,7 +9,7 @@ import (
 
 	"railyard/endpoint/internal/errs"
 	"railyard/endpoint/internal/handshake"
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rma"
 	"railyard/supervision"
 )

@@ -5,10 +5,10 @@ import (
 	"context"
 	"time"
 
-	"railyard/internal/cause"
-	"railyard/internal/hostapi"
-	"railyard/internal/outbound"
-	"railyard/internal/presence"
+	"railyard/internal/base/cause"
+	"railyard/internal/bridge/hostapi"
+	"railyard/internal/flow/outbound"
+	"railyard/internal/flow/presence"
 	"railyard/rma"
 )
 

@@ -2,8 +2,8 @@ package endpoint
 
 import (
 	"railyard/endpoint/internal/dialgate"
-	"railyard/internal/outbound"
-	"railyard/internal/presence"
+	"railyard/internal/flow/outbound"
+	"railyard/internal/flow/presence"
 )
 
 // noteHeldUp records that the route's absent peer has held up a message, so that the node keeps looking for it. A reply does not count,

@@ -4,12 +4,12 @@ import (
 	"context"
 	"time"
 
-	"railyard/internal/outbound"
-	"railyard/internal/presence"
-	"railyard/internal/sessionapi"
+	"railyard/internal/bridge/sessionapi"
+	"railyard/internal/flow/outbound"
+	"railyard/internal/flow/presence"
 )
 
-// This file exchanges the announcements of a node that shuts down (internal/outbound/leaving.go and last_call.go).
+// This file exchanges the announcements of a node that shuts down (internal/flow/outbound/leaving.go and last_call.go).
 
 // AnnounceLeaving implements hostapi.Endpoint.
 func (h hostView) AnnounceLeaving() (outstanding bool) {

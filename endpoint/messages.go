@@ -5,7 +5,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"railyard/internal/railset"
+	"railyard/internal/steering/railset"
 )
 
 // This file has the messages of the node and endpoint actors. They also receive the reports of rails and NICs, which package rail defines.

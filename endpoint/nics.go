@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"railyard/endpoint/internal/nics"
-	"railyard/internal/cause"
-	"railyard/internal/paths"
+	"railyard/internal/base/cause"
+	"railyard/internal/steering/paths"
 	"railyard/rail"
 )
 

@@ -10,9 +10,9 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/rmaport"
-	"railyard/internal/callback"
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/internal/protoactor"
+	"railyard/internal/protoactor/callback"
 	"railyard/rail"
 	"railyard/rma"
 )

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/cause"
-	"railyard/internal/outbound"
+	"railyard/internal/base/cause"
+	"railyard/internal/flow/outbound"
 )
 
 // ErrWrongNode means that the PID given to rma.Notify is not at the node that the put goes to. Nothing was written.

@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/internal/outbound"
+	"railyard/internal/flow/outbound"
 )
 
 // Outgoing is a message to an actor of a peer.

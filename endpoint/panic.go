@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/session"
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rail"
 	"railyard/rma"
 )

@@ -14,7 +14,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"railyard/endpoint/internal/locate"
-	"railyard/internal/paths"
+	"railyard/internal/steering/paths"
 	"railyard/rail"
 	"railyard/rail/railtest"
 	"railyard/rma"

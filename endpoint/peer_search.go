@@ -5,8 +5,8 @@ import (
 
 	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/internal/locate"
-	"railyard/internal/paths"
-	"railyard/internal/railset"
+	"railyard/internal/steering/paths"
+	"railyard/internal/steering/railset"
 	"railyard/rail"
 	"railyard/rma"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"railyard/endpoint/internal/handshake"
-	"railyard/internal/cause"
-	"railyard/internal/shutdown"
+	"railyard/internal/base/cause"
+	"railyard/internal/base/shutdown"
 	"railyard/rma"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/endpoint/internal/handshake"
-	"railyard/internal/shutdown"
+	"railyard/internal/base/shutdown"
 	"railyard/rma"
 	"railyard/wire"
 )

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"railyard/endpoint/session"
-	"railyard/internal/feature"
+	"railyard/internal/bridge/feature"
 	"railyard/rail/railtest"
 	"railyard/wire"
 )

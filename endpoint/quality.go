@@ -7,7 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/session"
-	"railyard/internal/paths"
+	"railyard/internal/steering/paths"
 	"railyard/rail"
 )
 

@@ -3,8 +3,8 @@ package endpoint
 import (
 	"go.uber.org/zap"
 
-	"railyard/internal/paths"
-	"railyard/internal/railset"
+	"railyard/internal/steering/paths"
+	"railyard/internal/steering/railset"
 	"railyard/rail"
 	"railyard/wire"
 )

@@ -7,8 +7,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint/session"
-	"railyard/internal/paths"
-	"railyard/internal/railset"
+	"railyard/internal/steering/paths"
+	"railyard/internal/steering/railset"
 	"railyard/wire"
 )
 

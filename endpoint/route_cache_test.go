@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/outbound"
+	"railyard/internal/flow/outbound"
 	"railyard/rail/railtest"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"railyard/internal/outbound"
+	"railyard/internal/flow/outbound"
 )
 
 // This file gives an outbound.Outbox its lock, its timer and the calls that block.

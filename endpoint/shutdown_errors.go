@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 )
 
 // unfinishedError is the result of a step that an endpoint's shutdown has given up.

@@ -1,8 +1,8 @@
 package endpoint
 
 import (
-	"railyard/internal/sessionapi"
-	"railyard/internal/shutdown"
+	"railyard/internal/base/shutdown"
+	"railyard/internal/bridge/sessionapi"
 )
 
 // RefuseLatePuts implements hostapi.Manager.

@@ -11,8 +11,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/hostapi"
-	"railyard/internal/shutdown"
+	"railyard/internal/base/shutdown"
+	"railyard/internal/bridge/hostapi"
 	"railyard/internal/support/testenv"
 	"railyard/rail/railtest"
 	"railyard/rma"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rma"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/paths"
+	"railyard/internal/steering/paths"
 	"railyard/rail"
 	"railyard/rail/verbs"
 	"railyard/rma"

@@ -1,7 +1,7 @@
 package endpoint
 
 import (
-	"railyard/internal/railset"
+	"railyard/internal/steering/railset"
 	"railyard/rail"
 )
 

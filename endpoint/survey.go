@@ -5,8 +5,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/internal/paths"
-	"railyard/internal/railset"
+	"railyard/internal/steering/paths"
+	"railyard/internal/steering/railset"
 	"railyard/wire"
 )
 

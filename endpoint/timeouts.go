@@ -8,8 +8,8 @@ import (
 	"os"
 	"time"
 
-	"railyard/internal/cause"
-	"railyard/internal/sessionapi"
+	"railyard/internal/base/cause"
+	"railyard/internal/bridge/sessionapi"
 	"railyard/rail"
 	"railyard/rma"
 )

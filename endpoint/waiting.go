@@ -7,12 +7,12 @@ import (
 	"sync"
 	"time"
 
-	"railyard/internal/outbound"
+	"railyard/internal/flow/outbound"
 	"railyard/internal/protoactor"
 )
 
 // This file counts the goroutines that wait for a peer. An actor that does is not stuck, and its node tells those who send to it so
-// (internal/outbound/blocked.go).
+// (internal/flow/outbound/blocked.go).
 
 // awaitedRoutes counts, for each route, the actors that wait for a connection or a next process. It is safe for concurrent use.
 type awaitedRoutes struct {

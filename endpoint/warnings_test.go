@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap/zaptest"
 	"go.uber.org/zap/zaptest/observer"
 
-	"railyard/internal/loglimit"
+	"railyard/internal/base/loglimit"
 	"railyard/internal/support/testenv"
 	"railyard/rail"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
-	"railyard/internal/callback"
+	"railyard/internal/protoactor/callback"
 )
 
 // Joined is a member's first message after actor.Started.

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"railyard/internal/cause"
-	"railyard/internal/runqueue"
+	"railyard/internal/base/cause"
+	"railyard/internal/base/runqueue"
 	"railyard/supervision"
 	"railyard/wire"
 )

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 )
 
 // Names of the built-in transports.

@@ -11,7 +11,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"railyard/internal/nic"
+	"railyard/internal/steering/nic"
 )
 
 // resubscribeDelay is how long the devices actor waits after its source has failed.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/Mellanox/rdmamap"
 
-	"railyard/internal/nic"
+	"railyard/internal/steering/nic"
 )
 
 // sysfsNet is where the kernel describes its network interfaces.

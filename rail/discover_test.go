@@ -22,7 +22,7 @@ import (
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
-	"railyard/internal/nic"
+	"railyard/internal/steering/nic"
 )
 
 func TestNICUsability(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"railyard/internal/nic"
+	"railyard/internal/steering/nic"
 )
 
 // Host is a snapshot of this host's NICs and addresses.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"railyard/internal/nic"
-	"railyard/internal/paths"
+	"railyard/internal/steering/nic"
+	"railyard/internal/steering/paths"
 )
 
 // LocalAddress is an address of this host, with its subnet and NIC.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/wire"
 )
 

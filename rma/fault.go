@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 )
 
 // ErrFault means that memory of the operation could not be read or written, at this node or at the peer: for example a mapping that is

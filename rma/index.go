@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 )
 
 // minIndexed is the size of the smallest region that Covering finds. Less is copied faster than it is registered.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 )
 
 func TestCoveringAgreesWithALinearSearch(t *testing.T) {

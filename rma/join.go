@@ -3,7 +3,7 @@ package rma
 import (
 	"slices"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 )
 
 // A joined region is several blocks of one size that peers address as if they lay end to end. The wire knows nothing of that. Each chunk

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/wire"
 )
 

@@ -3,7 +3,7 @@ package rma
 import (
 	"iter"
 
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 	"railyard/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 	"hash/crc32"
 	"log/slog"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/wire"
 )
 

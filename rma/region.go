@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"sync"
 
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 	"railyard/wire"
 )
 

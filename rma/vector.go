@@ -7,8 +7,8 @@ import (
 	"math"
 	"slices"
 
-	"railyard/internal/cause"
-	"railyard/internal/mem"
+	"railyard/internal/base/cause"
+	"railyard/internal/base/mem"
 )
 
 // MaxPieces is the most pieces that one vectored put or get may have.

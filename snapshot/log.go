@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rail"
 	"railyard/supervision"
 	"railyard/wire"

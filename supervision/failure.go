@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 )
 
 // Class is the category of a failure, which indicates whether a retry can help.

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 )
 
 // Version is the version of the protocol that this package speaks.

@@ -11,8 +11,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors/internal/kit"
-	"railyard/internal/local"
 	"railyard/internal/protoactor"
+	"railyard/internal/protoactor/local"
 )
 
 // runsNetwork reports whether the id is that of one of the actors behind a node's NICs, endpoints and rails. Shutdown needs them.

@@ -10,8 +10,8 @@ import (
 	"github.com/asynkron/protoactor-go/cluster"
 	"go.uber.org/zap"
 
-	"railyard/internal/local"
 	"railyard/internal/protoactor"
+	"railyard/internal/protoactor/local"
 )
 
 // This file has the placement actor's side of an activation's life.

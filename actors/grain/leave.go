@@ -7,7 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/cluster"
 	"go.uber.org/zap"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rma"
 )
 

@@ -6,7 +6,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 )
 
 // maxWaiting bounds the requests that a member relays at once, and those that wait for one grain's start.

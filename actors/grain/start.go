@@ -11,9 +11,9 @@ import (
 	"github.com/asynkron/protoactor-go/cluster"
 
 	"railyard/actors/internal/clustering"
-	"railyard/internal/callback"
-	"railyard/internal/local"
 	"railyard/internal/protoactor"
+	"railyard/internal/protoactor/callback"
+	"railyard/internal/protoactor/local"
 )
 
 // This file has the parts of a start that may wait, which run outside the placement actor.

@@ -4,7 +4,7 @@ import (
 	"github.com/asynkron/protoactor-go/cluster"
 
 	"railyard/actors/internal/clustering"
-	"railyard/internal/callback"
+	"railyard/internal/protoactor/callback"
 )
 
 // views passes the roster's views on. The goroutine that keeps the lease owns it, and so it runs none of the application's code.

@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/internal/loglimit"
+	"railyard/internal/base/loglimit"
 )
 
 // newLog returns a rate-limited logger for the library, which logs every invalid packet. to may be nil.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/feature"
+	"railyard/internal/bridge/feature"
 	"railyard/wire"
 )
 

@@ -3,7 +3,7 @@ package session
 import (
 	"slices"
 
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 	"railyard/rma"
 	"railyard/wire"
 )

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/wire"
 )
 

@@ -3,7 +3,7 @@ package session
 import (
 	"time"
 
-	"railyard/internal/feature"
+	"railyard/internal/bridge/feature"
 )
 
 // Credit is backpressure for messages (rule 13). Both ends count in totals since the session began, so a grant may be repeated on several

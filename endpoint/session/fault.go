@@ -1,8 +1,8 @@
 package session
 
 import (
-	"railyard/internal/cause"
-	"railyard/internal/feature"
+	"railyard/internal/base/cause"
+	"railyard/internal/bridge/feature"
 	"railyard/rma"
 	"railyard/wire"
 )

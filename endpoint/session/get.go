@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"railyard/internal/feature"
+	"railyard/internal/bridge/feature"
 	"railyard/rma"
 	"railyard/wire"
 )

@@ -3,7 +3,7 @@ package session
 import (
 	"math"
 
-	"railyard/internal/feature"
+	"railyard/internal/bridge/feature"
 	"railyard/rma"
 	"railyard/wire"
 )

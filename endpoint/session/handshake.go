@@ -6,7 +6,7 @@ import (
 	"encoding/binary"
 	"hash"
 
-	"railyard/internal/feature"
+	"railyard/internal/bridge/feature"
 	"railyard/wire"
 )
 

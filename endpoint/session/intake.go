@@ -1,7 +1,7 @@
 package session
 
 import (
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rma"
 	"railyard/wire"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"railyard/internal/sched"
+	"railyard/internal/steering/sched"
 	"railyard/wire"
 )
 

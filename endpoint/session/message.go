@@ -3,7 +3,7 @@ package session
 import (
 	"time"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rma"
 	"railyard/wire"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rma"
 	"railyard/wire"
 )

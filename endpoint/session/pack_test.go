@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"railyard/internal/feature"
+	"railyard/internal/bridge/feature"
 	"railyard/rma"
 	"railyard/wire"
 )

@@ -3,7 +3,7 @@ package session
 import (
 	"time"
 
-	"railyard/internal/feature"
+	"railyard/internal/bridge/feature"
 )
 
 // Stopping an HCA is a firmware command, which may hang for a minute. Frames are applied by the CPU, so a generation's count is final long

@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/feature"
-	"railyard/internal/iova"
+	"railyard/internal/base/iova"
+	"railyard/internal/bridge/feature"
 	"railyard/wire"
 )
 

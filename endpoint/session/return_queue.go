@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"railyard/internal/feature"
+	"railyard/internal/bridge/feature"
 )
 
 const (

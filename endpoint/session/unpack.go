@@ -1,8 +1,8 @@
 package session
 
 import (
-	"railyard/internal/feature"
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
+	"railyard/internal/bridge/feature"
 	"railyard/rma"
 	"railyard/wire"
 )

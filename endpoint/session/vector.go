@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 	"railyard/rma"
 )
 

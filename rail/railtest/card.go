@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 	"railyard/rail"
 	"railyard/rma"
 )

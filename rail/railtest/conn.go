@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rail"
 	"railyard/rma"
 )

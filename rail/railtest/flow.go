@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 )
 
 // pair is one connection: a flow for each direction, by the cable's own indices.

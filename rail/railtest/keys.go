@@ -5,9 +5,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"railyard/internal/iova"
-	"railyard/internal/mem"
-	"railyard/internal/rkeys"
+	"railyard/internal/base/iova"
+	"railyard/internal/base/mem"
+	"railyard/internal/base/rkeys"
 )
 
 // KeyPolicy says which free remote key a NIC hands out next.

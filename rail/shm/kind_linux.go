@@ -10,7 +10,7 @@ import (
 	"os"
 	"strings"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rail"
 )
 

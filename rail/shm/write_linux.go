@@ -4,7 +4,7 @@ import (
 	"errors"
 	"sync/atomic"
 
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 	"railyard/rma"
 )
 

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rail"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rail"
 )
 

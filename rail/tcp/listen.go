@@ -7,7 +7,7 @@ import (
 	"strings"
 	"syscall"
 
-	"railyard/internal/nic"
+	"railyard/internal/steering/nic"
 )
 
 // listen opens a listening socket, which shares its port if ctx asks for that.

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"railyard/internal/splice"
+	"railyard/internal/base/splice"
 )
 
 const (

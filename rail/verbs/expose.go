@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"railyard/internal/iova"
+	"railyard/internal/base/iova"
 	"railyard/rail"
 	"railyard/rma"
 )

@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 )
 
 // errFileMapping wraps EFAULT, with which Linux 6.5 and later refuse the same memory (writable_file_mapping_allowed in mm/gup.c).

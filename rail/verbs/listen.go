@@ -8,7 +8,7 @@ import (
 	"net/netip"
 	"syscall"
 
-	"railyard/internal/nic"
+	"railyard/internal/steering/nic"
 	"railyard/rail"
 )
 

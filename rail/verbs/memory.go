@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"unsafe"
 
-	"railyard/internal/iova"
-	"railyard/internal/mem"
+	"railyard/internal/base/iova"
+	"railyard/internal/base/mem"
 )
 
 // Access is the set of rights that a peer has to registered memory.

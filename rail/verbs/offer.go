@@ -5,7 +5,7 @@ package verbs
 import (
 	"errors"
 
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 	"railyard/rma"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/iova"
+	"railyard/internal/base/iova"
 	"railyard/rail"
 	"railyard/rma"
 )

@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"strings"
 
-	"railyard/internal/verbsapi"
+	"railyard/internal/bridge/verbsapi"
 )
 
 // sysfs is where the kernel describes its RDMA devices.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 	"railyard/rma"
 )
 

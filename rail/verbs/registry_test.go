@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 )
 
 func TestPagePadding(t *testing.T) {

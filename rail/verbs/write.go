@@ -8,7 +8,7 @@ import (
 	"runtime/debug"
 	"slices"
 
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 	"railyard/rail"
 	"railyard/rma"
 )

@@ -13,7 +13,7 @@ import (
 
 	"railyard/actors"
 	"railyard/endpoint"
-	"railyard/internal/verbsapi"
+	"railyard/internal/bridge/verbsapi"
 	"railyard/rail"
 	"railyard/rail/verbs"
 	"railyard/rma"

@@ -21,22 +21,22 @@ import (
 )
 
 // ordered are the packages whose results must not depend on the order in which Go walks a map.
-var ordered = []string{"wire", "rma", "endpoint/session", "supervision", "internal/outbound", "internal/paths", "internal/sched"}
+var ordered = []string{"wire", "rma", "endpoint/session", "supervision", "internal/flow/outbound", "internal/steering/paths", "internal/steering/sched"}
 
 // anyOrder are the functions that may walk a map, each with the reason why the order cannot show.
 var anyOrder = map[string]string{
-	"internal/paths.Manager.Forget":             "it resets every record alike",
-	"internal/paths.Host.Interfaces":            "it sorts its result",
-	"internal/paths.Host.Above":                 "it sorts its result",
-	"internal/paths.Host.HasDrains":             "it reports whether any link is drained",
-	"internal/paths.Host.markRoutedOverDrained": "it only sets a flag, if any route calls for it",
-	"internal/paths.Host.Unrestrict":            "it clears the same flag of each link",
-	"endpoint/session.tombstones.sweep":         "it only deletes, and whether a tombstone goes does not depend on the others",
-	"endpoint/session.Session.Sizes":            "it only sums up lengths, for tests",
-	"endpoint/session.Session.Held":             "it counts into a map again",
-	"endpoint/session.exposedRegions.makeSpace": "it deletes the revoked regions and keeps the highest of their numbers",
-	"endpoint/session.nameTable.reset":          "it does the same to each name",
-	"rma.shard.all":                             "its list is for Table.Close, which revokes each; every revoke stands for itself",
+	"internal/steering/paths.Manager.Forget":             "it resets every record alike",
+	"internal/steering/paths.Host.Interfaces":            "it sorts its result",
+	"internal/steering/paths.Host.Above":                 "it sorts its result",
+	"internal/steering/paths.Host.HasDrains":             "it reports whether any link is drained",
+	"internal/steering/paths.Host.markRoutedOverDrained": "it only sets a flag, if any route calls for it",
+	"internal/steering/paths.Host.Unrestrict":            "it clears the same flag of each link",
+	"endpoint/session.tombstones.sweep":                  "it only deletes, and whether a tombstone goes does not depend on the others",
+	"endpoint/session.Session.Sizes":                     "it only sums up lengths, for tests",
+	"endpoint/session.Session.Held":                      "it counts into a map again",
+	"endpoint/session.exposedRegions.makeSpace":          "it deletes the revoked regions and keeps the highest of their numbers",
+	"endpoint/session.nameTable.reset":                   "it does the same to each name",
+	"rma.shard.all":                                      "its list is for Table.Close, which revokes each; every revoke stands for itself",
 }
 
 // walk is one place where a map is walked.

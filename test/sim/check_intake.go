@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/sessionapi"
+	"railyard/internal/bridge/sessionapi"
 	"railyard/rma"
 )
 

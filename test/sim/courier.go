@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/sessionapi"
+	"railyard/internal/bridge/sessionapi"
 )
 
 // couriers is an end's owner of the couriers, which deliver the messages that ask for a receipt.

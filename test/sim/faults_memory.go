@@ -1,6 +1,6 @@
 package main
 
-import "railyard/internal/mem"
+import "railyard/internal/base/mem"
 
 // faultRead reports whether the open read meets a destination that cannot be written.
 func (c *carrier) faultRead() bool {

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"railyard/internal/vitals"
+	"railyard/internal/steering/vitals"
 	"railyard/rail"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/sched"
+	"railyard/internal/steering/sched"
 )
 
 // steering is what an operator has asked of one end of a rail, and what the checker has seen of it.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"strings"
 
-	"railyard/internal/textfile"
+	"railyard/internal/base/textfile"
 )
 
 const beginMarker, endMarker = "-----BEGIN", "-----END"

@@ -20,8 +20,8 @@ import (
 	"railyard/actors/internal/cache"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
-	"railyard/internal/callback"
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
+	"railyard/internal/protoactor/callback"
 	"railyard/wire"
 )
 

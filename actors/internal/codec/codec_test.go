@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 	"pgregory.net/rapid"
 
-	"railyard/internal/peerclock"
+	"railyard/internal/base/peerclock"
 )
 
 // header lets tests make protoactor's headers.

@@ -7,7 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"railyard/internal/peerclock"
+	"railyard/internal/base/peerclock"
 )
 
 // A call's deadline is a header. In memory it is a time on this node's clock, in Unix nanoseconds. On the wire it is the nanoseconds that

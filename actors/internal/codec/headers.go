@@ -9,7 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"railyard/internal/peerclock"
+	"railyard/internal/base/peerclock"
 )
 
 // AppendHeaders writes headers behind b, sorted by key: each is a key and a value, with their

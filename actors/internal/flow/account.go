@@ -6,10 +6,10 @@ import (
 
 	"railyard/endpoint"
 	"railyard/endpoint/session"
-	"railyard/internal/feature"
-	"railyard/internal/hostapi"
-	"railyard/internal/inbound"
-	"railyard/internal/outbound"
+	"railyard/internal/bridge/feature"
+	"railyard/internal/bridge/hostapi"
+	"railyard/internal/flow/inbound"
+	"railyard/internal/flow/outbound"
 )
 
 // inflow counts what one peer has sent in one session and local actors have not processed.

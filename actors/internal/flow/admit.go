@@ -5,8 +5,8 @@ import (
 
 	"railyard/endpoint"
 	"railyard/endpoint/session"
-	"railyard/internal/hostapi"
-	"railyard/internal/local"
+	"railyard/internal/bridge/hostapi"
+	"railyard/internal/protoactor/local"
 )
 
 // Admit charges the messages to their target's inlet. The caller posts them to a prompt recipient; for any other, the relay has them.

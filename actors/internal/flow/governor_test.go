@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/inbound"
+	"railyard/internal/flow/inbound"
 )
 
 func TestRequestsDuringARestShareOnePlan(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"railyard/endpoint/session"
-	"railyard/internal/outbound"
+	"railyard/internal/flow/outbound"
 	"railyard/internal/protoactor"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"railyard/internal/outbound"
+	"railyard/internal/flow/outbound"
 	"railyard/internal/protoactor"
 )
 

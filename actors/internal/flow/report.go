@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
+	"railyard/actors/internal/backlog"
 	"railyard/endpoint"
-	"railyard/internal/backlog"
-	"railyard/internal/inbound"
+	"railyard/internal/flow/inbound"
 	"railyard/snapshot"
 )
 

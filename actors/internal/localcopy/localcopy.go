@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sort"
 
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 	"railyard/rma"
 )
 

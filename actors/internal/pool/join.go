@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rma"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"railyard/internal/local"
 	"railyard/internal/protoactor"
+	"railyard/internal/protoactor/local"
 )
 
 // Terms say what ends a buffer besides Release.

@@ -3,7 +3,7 @@ package pool
 import (
 	"golang.org/x/sys/unix"
 
-	"railyard/internal/mem"
+	"railyard/internal/base/mem"
 )
 
 // largePage is the usual size of a large page in bytes.

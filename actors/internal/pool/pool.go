@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/actors/internal/extent"
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rma"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"railyard/internal/cause"
-	"railyard/internal/peerclock"
+	"railyard/internal/base/cause"
+	"railyard/internal/base/peerclock"
 	"railyard/rma"
 )
 

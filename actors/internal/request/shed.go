@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"railyard/internal/peerclock"
+	"railyard/internal/base/peerclock"
 )
 
 // ErrOverloaded is the cause of a request that has waited too long for its actor.

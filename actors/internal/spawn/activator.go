@@ -13,8 +13,8 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint"
-	"railyard/internal/local"
 	"railyard/internal/protoactor"
+	"railyard/internal/protoactor/local"
 )
 
 const (

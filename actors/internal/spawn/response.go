@@ -9,7 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/actors/internal/codec"
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rma"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"railyard/internal/splice"
+	"railyard/internal/base/splice"
 	"railyard/rail"
 	"railyard/snapshot"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/splice"
+	"railyard/internal/base/splice"
 	"railyard/rma"
 )
 

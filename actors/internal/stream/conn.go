@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"railyard/endpoint"
-	"railyard/internal/feature"
-	"railyard/internal/hostapi"
-	"railyard/internal/inbound"
-	"railyard/internal/outbound"
+	"railyard/internal/bridge/feature"
+	"railyard/internal/bridge/hostapi"
+	"railyard/internal/flow/inbound"
+	"railyard/internal/flow/outbound"
 	"railyard/rma"
 )
 

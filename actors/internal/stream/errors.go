@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 )
 
 // Package actors exports and documents these errors.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"railyard/endpoint"
-	"railyard/internal/outbound"
+	"railyard/internal/flow/outbound"
 	"railyard/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 	"net"
 	"sync"
 
-	"railyard/internal/shutdown"
+	"railyard/internal/base/shutdown"
 	"railyard/rma"
 )
 

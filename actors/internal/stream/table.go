@@ -13,11 +13,11 @@ import (
 
 	"railyard/endpoint"
 	"railyard/endpoint/session"
-	"railyard/internal/cause"
-	"railyard/internal/hostapi"
-	"railyard/internal/inbound"
-	"railyard/internal/shutdown"
-	"railyard/internal/splice"
+	"railyard/internal/base/cause"
+	"railyard/internal/base/shutdown"
+	"railyard/internal/base/splice"
+	"railyard/internal/bridge/hostapi"
+	"railyard/internal/flow/inbound"
 	"railyard/rma"
 )
 

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"railyard/internal/cause"
-	"railyard/internal/runqueue"
+	"railyard/internal/base/cause"
+	"railyard/internal/base/runqueue"
 )
 
 // Class selects the pool of an attempt.

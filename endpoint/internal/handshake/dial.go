@@ -7,9 +7,9 @@ import (
 
 	"railyard/endpoint/internal/errs"
 	"railyard/endpoint/session"
-	"railyard/internal/cause"
-	"railyard/internal/feature"
-	"railyard/internal/peerclock"
+	"railyard/internal/base/cause"
+	"railyard/internal/base/peerclock"
+	"railyard/internal/bridge/feature"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"

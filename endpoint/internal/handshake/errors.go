@@ -11,7 +11,7 @@ import (
 	"syscall"
 
 	"railyard/endpoint/internal/errs"
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/rma"
 	"railyard/wire"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"railyard/endpoint/session"
-	"railyard/internal/feature"
+	"railyard/internal/bridge/feature"
 	"railyard/rail"
 	"railyard/wire"
 )

@@ -15,8 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/feature"
-	"railyard/internal/shutdown"
+	"railyard/internal/base/shutdown"
+	"railyard/internal/bridge/feature"
 	"railyard/rma"
 	"railyard/wire"
 )

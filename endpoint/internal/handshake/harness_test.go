@@ -12,8 +12,8 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/session"
-	"railyard/internal/feature"
-	"railyard/internal/shutdown"
+	"railyard/internal/base/shutdown"
+	"railyard/internal/bridge/feature"
 	"railyard/rail"
 	"railyard/rail/railtest"
 	"railyard/rma"

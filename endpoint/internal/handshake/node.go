@@ -10,9 +10,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"railyard/endpoint/session"
-	"railyard/internal/callback"
-	"railyard/internal/feature"
-	"railyard/internal/shutdown"
+	"railyard/internal/base/shutdown"
+	"railyard/internal/bridge/feature"
+	"railyard/internal/protoactor/callback"
 	"railyard/rail"
 	"railyard/wire"
 )

@@ -14,9 +14,9 @@ import (
 
 	"railyard/endpoint/internal/admission"
 	"railyard/endpoint/internal/errs"
-	"railyard/internal/callback"
-	"railyard/internal/loglimit"
-	"railyard/internal/shutdown"
+	"railyard/internal/base/loglimit"
+	"railyard/internal/base/shutdown"
+	"railyard/internal/protoactor/callback"
 	"railyard/rail"
 )
 

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/feature"
-	"railyard/internal/peerclock"
+	"railyard/internal/base/peerclock"
+	"railyard/internal/bridge/feature"
 	"railyard/wire"
 )
 

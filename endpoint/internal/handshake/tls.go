@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"railyard/internal/callback"
+	"railyard/internal/protoactor/callback"
 	"railyard/rail"
 )
 

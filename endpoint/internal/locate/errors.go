@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"railyard/endpoint/internal/errs"
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 )
 
 // ErrBadAddress matches an error of Find if the address is malformed, so that no later attempt can succeed.

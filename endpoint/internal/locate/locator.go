@@ -12,9 +12,9 @@ import (
 	"strconv"
 	"syscall"
 
-	"railyard/internal/callback"
-	"railyard/internal/cause"
-	"railyard/internal/paths"
+	"railyard/internal/base/cause"
+	"railyard/internal/protoactor/callback"
+	"railyard/internal/steering/paths"
 	"railyard/rail"
 	"railyard/wire"
 )

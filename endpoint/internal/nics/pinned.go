@@ -5,8 +5,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/internal/nic"
-	"railyard/internal/paths"
+	"railyard/internal/steering/nic"
+	"railyard/internal/steering/paths"
 	"railyard/rail"
 )
 

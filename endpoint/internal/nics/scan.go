@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/internal/paths"
+	"railyard/internal/steering/paths"
 	"railyard/rail"
 )
 

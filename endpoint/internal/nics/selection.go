@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"railyard/internal/nic"
-	"railyard/internal/paths"
+	"railyard/internal/steering/nic"
+	"railyard/internal/steering/paths"
 	"railyard/rail"
 )
 

@@ -15,7 +15,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/errs"
-	"railyard/internal/paths"
+	"railyard/internal/steering/paths"
 	"railyard/rail"
 	"railyard/wire"
 )

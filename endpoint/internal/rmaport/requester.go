@@ -3,7 +3,7 @@ package rmaport
 import (
 	"github.com/asynkron/protoactor-go/actor"
 
-	"railyard/internal/local"
+	"railyard/internal/protoactor/local"
 	"railyard/rma"
 )
 

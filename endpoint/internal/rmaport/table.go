@@ -7,8 +7,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"railyard/internal/local"
 	"railyard/internal/protoactor"
+	"railyard/internal/protoactor/local"
 	"railyard/rma"
 )
 

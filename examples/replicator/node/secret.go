@@ -10,7 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/internal/textfile"
+	"railyard/internal/base/textfile"
 )
 
 // secrets returns the key that the node dials with, and a second one that it accepts.

@@ -12,7 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"railyard/internal/textfile"
+	"railyard/internal/base/textfile"
 )
 
 // aliases maps the flags whose names differ from their keys.

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/vishvananda/netns"
 
-	"railyard/internal/nic"
+	"railyard/internal/steering/nic"
 	"railyard/test/lab"
 )
 

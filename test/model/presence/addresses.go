@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"railyard/internal/presence"
+	"railyard/internal/flow/presence"
 )
 
 // book is a node for which messages wait at the address "wanted", and whose peer "node" has advertised "second".

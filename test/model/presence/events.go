@@ -3,7 +3,7 @@ package main
 import (
 	"time"
 
-	"railyard/internal/presence"
+	"railyard/internal/flow/presence"
 	"railyard/wire"
 )
 

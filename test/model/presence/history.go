@@ -3,7 +3,7 @@ package main
 import (
 	"time"
 
-	"railyard/internal/presence"
+	"railyard/internal/flow/presence"
 )
 
 // history is what the contract needs to know of a run. Its times are on a stopwatch that runs only while the node looks for the peer.

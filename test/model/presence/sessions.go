@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"railyard/internal/presence"
+	"railyard/internal/flow/presence"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/feature"
-	"railyard/internal/paths"
+	"railyard/internal/bridge/feature"
+	"railyard/internal/steering/paths"
 	"railyard/rail"
 	"railyard/wire"
 )

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/feature"
-	"railyard/internal/paths"
+	"railyard/internal/bridge/feature"
+	"railyard/internal/steering/paths"
 )
 
 // This file checks what the applications send, and which NICs it crosses.

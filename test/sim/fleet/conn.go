@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/railset"
-	"railyard/internal/vitals"
+	"railyard/internal/steering/railset"
+	"railyard/internal/steering/vitals"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"

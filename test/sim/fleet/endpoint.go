@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/paths"
-	"railyard/internal/railset"
+	"railyard/internal/steering/paths"
+	"railyard/internal/steering/railset"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/feature"
-	"railyard/internal/paths"
-	"railyard/internal/railset"
+	"railyard/internal/bridge/feature"
+	"railyard/internal/steering/paths"
+	"railyard/internal/steering/railset"
 	"railyard/rail"
 	"railyard/wire"
 )

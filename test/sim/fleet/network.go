@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"time"
 
-	"railyard/internal/paths"
+	"railyard/internal/steering/paths"
 )
 
 // nic is a node's interface in one subnet.

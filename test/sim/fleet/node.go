@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"railyard/internal/feature"
-	"railyard/internal/paths"
-	"railyard/internal/railset"
+	"railyard/internal/bridge/feature"
+	"railyard/internal/steering/paths"
+	"railyard/internal/steering/railset"
 	"railyard/rail"
 	"railyard/wire"
 )

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/railset"
+	"railyard/internal/steering/railset"
 	"railyard/rail"
 	"railyard/supervision"
 	"railyard/wire"

@@ -3,8 +3,8 @@ package main
 import (
 	"time"
 
-	"railyard/internal/feature"
-	"railyard/internal/paths"
+	"railyard/internal/bridge/feature"
+	"railyard/internal/steering/paths"
 )
 
 const (

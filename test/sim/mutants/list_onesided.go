@@ -18,7 +18,7 @@ var oneSidedMutants = []mutant{
 	}
 «old»`}}},
 	{name: "card-address-reused", rule: "23", profile: "verbs-revokes", bug: "memory is registered under its own address, so a recycled key reaches it again",
-		edits: []edit{{"internal/iova/iova.go", `			return start, nil
+		edits: []edit{{"internal/base/iova/iova.go", `			return start, nil
 `, `			if «on» {
 				return virtual, nil
 			}

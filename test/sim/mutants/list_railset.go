@@ -3,15 +3,15 @@ package main
 const (
 	fleet = "./test/sim/fleet"
 
-	railsetCutOffFile     = "internal/railset/cutoff.go"
-	railsetDrainFile      = "internal/railset/drain.go"
-	railsetInventoryFile  = "internal/railset/inventory.go"
-	railsetMembershipFile = "internal/railset/membership.go"
-	railsetOutageFile     = "internal/railset/outage.go"
-	railsetReportsFile    = "internal/railset/reports.go"
-	railsetSteeringFile   = "internal/railset/steering.go"
-	railsetSurveyFile     = "internal/railset/survey.go"
-	railsetTableFile      = "internal/railset/table.go"
+	railsetCutOffFile     = "internal/steering/railset/cutoff.go"
+	railsetDrainFile      = "internal/steering/railset/drain.go"
+	railsetInventoryFile  = "internal/steering/railset/inventory.go"
+	railsetMembershipFile = "internal/steering/railset/membership.go"
+	railsetOutageFile     = "internal/steering/railset/outage.go"
+	railsetReportsFile    = "internal/steering/railset/reports.go"
+	railsetSteeringFile   = "internal/steering/railset/steering.go"
+	railsetSurveyFile     = "internal/steering/railset/survey.go"
+	railsetTableFile      = "internal/steering/railset/table.go"
 )
 
 // railsetMutants break drains, roles, path reports and the list of rails.

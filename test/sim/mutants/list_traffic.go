@@ -3,20 +3,20 @@ package main
 const (
 	trafficSimulator = "./test/sim/traffic"
 
-	outboundAdmission    = "internal/outbound/admission.go"
-	outboundCredit       = "internal/outbound/credit.go"
-	outboundChain        = "internal/outbound/chain.go"
-	outboundKeep         = "internal/outbound/keep.go"
-	outboundLobby        = "internal/outbound/lobby.go"
-	outboundMessage      = "internal/outbound/message.go"
-	outboundNotification = "internal/outbound/notification.go"
-	outboundOrder        = "internal/outbound/order.go"
-	outboundOutbox       = "internal/outbound/outbox.go"
-	outboundWindow       = "internal/outbound/window.go"
-	inboundBudget        = "internal/inbound/budget.go"
-	inboundPause         = "internal/inbound/pause.go"
-	inboundShares        = "internal/inbound/shares.go"
-	outboundWaiter       = "internal/outbound/waiter.go"
+	outboundAdmission    = "internal/flow/outbound/admission.go"
+	outboundCredit       = "internal/flow/outbound/credit.go"
+	outboundChain        = "internal/flow/outbound/chain.go"
+	outboundKeep         = "internal/flow/outbound/keep.go"
+	outboundLobby        = "internal/flow/outbound/lobby.go"
+	outboundMessage      = "internal/flow/outbound/message.go"
+	outboundNotification = "internal/flow/outbound/notification.go"
+	outboundOrder        = "internal/flow/outbound/order.go"
+	outboundOutbox       = "internal/flow/outbound/outbox.go"
+	outboundWindow       = "internal/flow/outbound/window.go"
+	inboundBudget        = "internal/flow/inbound/budget.go"
+	inboundPause         = "internal/flow/inbound/pause.go"
+	inboundShares        = "internal/flow/inbound/shares.go"
+	outboundWaiter       = "internal/flow/outbound/waiter.go"
 )
 
 func trafficMutant(name, profile, rule, bug string, edits ...edit) mutant {
@@ -94,7 +94,7 @@ var trafficMutants = []mutant{
 	}
 «old»`}),
 	trafficMutant("blocked-relay-is-stuck", "patience", "patience", "messages to an actor that only waits for credit are dropped",
-		edit{"internal/outbound/blocked.go", `return q.entries.Len() > q.accepted`, `«old» && !«on»`}),
+		edit{"internal/flow/outbound/blocked.go", `return q.entries.Len() > q.accepted`, `«old» && !«on»`}),
 	trafficMutant("window-size-ignored", "claims", "memory", "senders use the maximum window, whatever the budget allows",
 		edit{outboundAdmission, `	case used+cost > limit`, `«old» && !«on»`}),
 	trafficMutant("departed-forgotten", "churn", "memory", "messages leave the budget when their session ends",

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"railyard/endpoint/session"
-	"railyard/internal/feature"
+	"railyard/internal/bridge/feature"
 	"railyard/test/internal/steergen"
 )
 

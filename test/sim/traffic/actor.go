@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/feature"
-	"railyard/internal/outbound"
+	"railyard/internal/bridge/feature"
+	"railyard/internal/flow/outbound"
 )
 
 const messageType = "message"

@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/feature"
-	"railyard/internal/inbound"
-	"railyard/internal/outbound"
+	"railyard/internal/bridge/feature"
+	"railyard/internal/flow/inbound"
+	"railyard/internal/flow/outbound"
 	"railyard/rma"
 	"railyard/wire"
 )

@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"railyard/endpoint/session"
-	"railyard/internal/feature"
-	"railyard/internal/inbound"
-	"railyard/internal/outbound"
+	"railyard/internal/bridge/feature"
+	"railyard/internal/flow/inbound"
+	"railyard/internal/flow/outbound"
 )
 
 // controlID is the control actor of every node that has one.

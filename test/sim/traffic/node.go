@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"railyard/internal/feature"
-	"railyard/internal/outbound"
+	"railyard/internal/bridge/feature"
+	"railyard/internal/flow/outbound"
 	"railyard/rma"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"railyard/internal/outbound"
+	"railyard/internal/flow/outbound"
 )
 
 // stuckAfter is how long an actor may process nothing before a send without a deadline fails.

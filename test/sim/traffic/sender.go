@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/outbound"
+	"railyard/internal/flow/outbound"
 	"railyard/rma"
 )
 

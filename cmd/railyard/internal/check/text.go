@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"railyard/endpoint"
-	"railyard/internal/verbsapi"
+	"railyard/internal/bridge/verbsapi"
 )
 
 // Text renders a report for a terminal.

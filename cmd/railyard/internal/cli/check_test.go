@@ -14,7 +14,7 @@ import (
 	"railyard/actors"
 	"railyard/cmd/railyard/internal/check"
 	"railyard/endpoint"
-	"railyard/internal/verbsapi"
+	"railyard/internal/bridge/verbsapi"
 	"railyard/rail"
 )
 

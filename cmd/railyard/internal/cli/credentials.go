@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"railyard/actors"
-	"railyard/internal/textfile"
+	"railyard/internal/base/textfile"
 )
 
 // credentialFlags are the flags with which a command authenticates to other nodes.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"railyard/internal/escape"
+	"railyard/internal/base/escape"
 )
 
 // pageWidth is the width of text that does not go to a terminal.

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"railyard/cmd/railyard/internal/top"
-	"railyard/internal/escape"
-	"railyard/internal/textfile"
+	"railyard/internal/base/escape"
+	"railyard/internal/base/textfile"
 )
 
 // tokenVariable is where a node's token may be: on the command line everybody on this host could read it.

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 	"railyard/internal/support/child"
 	"railyard/internal/support/load"
 )

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"railyard/internal/escape"
+	"railyard/internal/base/escape"
 	"railyard/rail"
 )
 

@@ -3,7 +3,7 @@ package perf
 import (
 	"errors"
 
-	"railyard/internal/cause"
+	"railyard/internal/base/cause"
 )
 
 // CredentialsError returns err with the flag that would mend it, if a secret or TLS can be its cause, and otherwise nil.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"railyard/cmd/railyard/internal/units"
-	"railyard/internal/textfile"
+	"railyard/internal/base/textfile"
 )
 
 // Limits of a script. They keep a typing error from becoming a run of hours.

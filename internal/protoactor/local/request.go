@@ -1,0 +1,128 @@
+package local
+
+import (
+	"context"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/internal/base/peerclock"
+	"railyard/internal/protoactor"
+)
+
+// Request is told what happens to a message. It is the process that the message's sender PID is bound to. Package
+// actors/internal/request documents the events, and decides on the outcome. No method blocks.
+type Request interface {
+	Begin() (mark int32)
+	Return(mark int32) (kept bool)
+	Panicked()
+	Route() (mark int32)
+	Routed(mark int32)
+	Pass()
+	Drop(cause error)
+	Queue(at peerclock.Time)
+	Overdue(now peerclock.Time, limit time.Duration) bool
+	Shed()
+	// Caller returns the caller's context while a router sends the request in the caller's goroutine, and otherwise nil. wait reports
+	// whether that goroutine may block.
+	Caller() (ctx context.Context, wait bool)
+}
+
+// Remote is implemented by the processes that stand for the actors of other nodes. They report on requests themselves.
+type Remote interface{ Remote() }
+
+func requestOf(message any) Request {
+	if envelope, ok := message.(*actor.MessageEnvelope); ok && envelope.Sender != nil {
+		request, _ := protoactor.Bound(envelope.Sender).(Request)
+		return request
+	}
+	return nil
+}
+
+// Handover is a message on its way to a process.
+type Handover struct {
+	// To is the process that must get the message.
+	To actor.Process
+	// Followed means that the process is an actor that has a Life, so that no later message to it needs Hand.
+	Followed bool
+
+	routed Request
+	mark   int32
+}
+
+// Hand makes sure that a request learns what the process does with it. Call it before posting any message that may be a request, and Done
+// afterwards.
+func Hand(system *actor.ActorSystem, id string, p actor.Process, message any) Handover {
+	request := requestOf(message)
+	if _, remote := p.(Remote); request == nil || remote || p == actor.Process(system.DeadLetter) {
+		return Handover{To: p}
+	}
+	if protoactor.MailboxOf(p).Spawning() { // the sender could not wait for it
+		return Handover{To: system.DeadLetter}
+	}
+	if follow(p) != nil {
+		return Handover{To: p, Followed: true}
+	}
+	if inner := actor.UnwrapEnvelopeMessage(message); protoactor.IsRouter(p) {
+		if protoactor.RouterStopping(p) {
+			return Handover{To: system.DeadLetter}
+		}
+		if protoactor.ManagesRouter(inner) {
+			return Handover{To: Hand(system, id, protoactor.RouterActor(system, id), message).To}
+		}
+		if _, poison := inner.(*actor.PoisonPill); !poison && routing.Intercept(system, id, p) {
+			return Handover{To: p, routed: request, mark: request.Route()}
+		}
+	}
+	request.Return(request.Begin()) // there is no telling what this process does, so it counts as having run the request
+	return Handover{To: p}
+}
+
+// Done ends the handover. Defer it.
+func (h Handover) Done() {
+	if h.routed == nil {
+		return
+	}
+	if protoactor.RouterStopping(h.To) {
+		_ = recover() // a pool may have lost its routees since Hand
+	}
+	h.routed.Routed(h.mark)
+}
+
+// Sending implements protoactor.Hooks. It follows a request to the next process.
+func (l *Life) Sending(c actor.SenderContext, to *actor.PID, message *actor.MessageEnvelope) bool {
+	request := requestOf(message)
+	if request == nil || to == nil {
+		return false
+	}
+	request.Pass()
+	request.Queue(peerclock.Now())
+	deliver(c, l.Middleware, to, protoactor.Resolve(c.ActorSystem(), to), message)
+	return true
+}
+
+func deliver(c actor.SenderContext, middleware actor.SenderFunc, to *actor.PID, next actor.Process, message any) {
+	h := Hand(c.ActorSystem(), to.Id, next, message)
+	defer h.Done()
+	protoactor.Deliver(c, middleware, to, h.To, message)
+}
+
+var routing protoactor.Routing
+
+func init() { routing = protoactor.NewRouting(route) }
+
+// route is Sending for a router. That sends in its caller's goroutine, so it waits for a full mailbox only as long as that caller would.
+func route(c actor.SenderContext, to *actor.PID, message *actor.MessageEnvelope) {
+	request := requestOf(message)
+	if request == nil || to == nil {
+		c.Send(to, protoactor.Bare(message))
+		return
+	}
+	request.Pass()
+	next := protoactor.Resolve(c.ActorSystem(), to)
+	if ctx, wait := request.Caller(); ctx == nil {
+		deliver(c, nil, to, next, message)
+	} else if err := PostWithin(ctx, wait, next, func() { deliver(c, nil, to, next, message) }); err != nil {
+		request.Drop(err)
+	}
+}
