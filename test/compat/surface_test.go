@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	released "railyard/internal/support/release"
 )
 
 var (
@@ -58,7 +60,7 @@ func surface(t *testing.T, tr *tree) map[string]bool {
 
 // releasedDir returns a file's directory as it was up to v0.6.0, so that the fields of the packages that have moved are still compared.
 func releasedDir(file string) string {
-	return strings.Replace(path.Dir(file), "internal/support/", "internal/", 1)
+	return strings.Replace(released.Ungrouped(path.Dir(file)), "internal/support/", "internal/", 1)
 }
 
 // addFields adds the tagged fields of a struct. The replicator also encodes its exported structs without tags.
