@@ -16,7 +16,7 @@
 //
 //   - Call an actor: [Ask]. It answers with Respond, with a message or an error, and finds its caller's deadline in [Context].
 //   - Stop working for a caller that has canceled: [Cancelable].
-//   - Move bulk data: lease a [Buffer] from a [Pool], and send its Ref. The peer calls [Node.Put] or [Node.Get].
+//   - Move bulk data: take a [Buffer] from a [Pool], and send its Ref. The peer calls [Node.Put] or [Node.Get].
 //   - Fill several buffers with one put: [Pool.Join].
 //   - Let peers read an actor's bytes, without a pool: [Offer].
 //   - Start a remote actor: [Node.Spawn], or [Node.SpawnLinked] for a child.

@@ -17,7 +17,7 @@ import (
 
 func TestBothEndsAgreeOnSharedFeatures(t *testing.T) {
 	current, first := func(*Config) {}, func(c *Config) { c.DisableFeatures = []string{"negotiation"} }
-	const needHost = feature.TargetCredit | feature.Budget | feature.WaitChains | feature.Leaving | feature.Receipts
+	const needHost = feature.TargetCredit | feature.Budget | feature.WaitChains | feature.Leaving | feature.DecodeAcks
 	for name, c := range map[string]struct {
 		dialer, acceptor func(*Config)
 		want             feature.Set

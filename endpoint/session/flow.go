@@ -12,7 +12,7 @@ import (
 // A stream is a flow, and background operations are one. The rest form one for each power of two in size. So none waits for another of
 // more than twice its size, and equal ones finish in turn. If each were a flow of its own, they would all finish last.
 //
-// Several large messages to one actor count as one operation (backlog.go). Such backlogs have a second flow for each size, so that they
+// Several large messages to one actor count as one operation (target_queue.go). Such queues have a second flow for each size, so that they
 // neither wait for single operations nor hold those up.
 
 // backgroundCost is what each byte of a background operation counts. With no share at all, a fence or a shutdown might wait for ever.
@@ -22,7 +22,7 @@ const backgroundCost = 16
 type flowKey struct {
 	target     string
 	sizeBits   uint8
-	backlog    bool
+	several    bool
 	background bool
 }
 
@@ -33,7 +33,7 @@ func (o *Op) flowKey() flowKey {
 	case o.Notify != nil && o.Notify.Stream:
 		return flowKey{target: o.Notify.Target.S}
 	case o.Kind == LargeMessage:
-		return o.message().backlog.key
+		return o.message().targetQueue.key
 	}
 	return flowKey{sizeBits: sizeBits(uint64(o.size()))}
 }

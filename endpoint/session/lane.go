@@ -153,7 +153,8 @@ func (l *Lane) addRateSample(acked, inFlight uint64, prompt bool) {
 	if prompt {
 		ackDelay = 0
 	}
-	ackDelay += l.current.gauge.back.mean // that is no queue of this direction
+	// The time that the Ack has queued on its way back says nothing about the path from here to the peer, so it is discounted too.
+	ackDelay += l.current.gauge.back.mean
 	before := l.path.Rate()
 	l.path.Acked(l.s.now, acked, inFlight, ackDelay)
 	if rate := l.path.Rate(); rate != before {

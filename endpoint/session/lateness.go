@@ -75,8 +75,9 @@ func (g *Generation) excusedBy(lateness time.Duration) bool {
 }
 
 // Excused reports whether a late process explains a suspect connection's silence, so that a candidate must not replace it yet (rule 6).
-// greeting is how long the candidate has waited for the peer's first answer. One answer may be prompt by luck, so it counts as at
-// least Config.StallWait. The owner calls ReportSocket first, since only a path that is known to work is excused.
+// greeting is the time that the peer took to answer the candidate's handshake, or 0, and is a sample of how late the peer's process is.
+// One answer may be prompt by luck, so the sample counts as at least Config.StallWait. The owner calls ReportSocket first, since only a
+// path that is known to work is excused.
 func (g *Generation) Excused(now, greeting time.Duration) bool {
 	g.s.now = now
 	worst := max(greeting-g.health.late.distance(), g.s.cfg.StallWait)

@@ -1,6 +1,6 @@
 package session
 
-// Backlogs at which senders are advised to pause. They resume at a quarter and a half of these, so the writer never runs dry meanwhile.
+// Unsent bytes at which senders are advised to pause. They resume at a quarter and a half of these, so the writer never runs dry meanwhile.
 const (
 	maxUnwritten   = 1 << 20  // bytes of small messages in one channel
 	maxLargeUnsent = 16 << 20 // bytes of unacknowledged large messages
@@ -12,9 +12,9 @@ const (
 type pacer struct {
 	largeBytes uint64            // of large messages that have not arrived
 	byTarget   map[string]uint64 // the parts of largeBytes, without zeros
-	// undecodedBytes are of the large messages that only await their receipt. They put no sender ahead of the network.
+	// undecodedBytes are of the large messages that only await their decode ack. They put no sender ahead of the network.
 	undecodedBytes uint64
-	// A sender has been advised to pause for that kind of backlog, and awaits a Room effect.
+	// A sender has been advised to pause for that kind of message, and awaits a Room effect.
 	pausedForLarge, pausedForSmall bool
 }
 
@@ -41,15 +41,15 @@ func (p *pacer) removeLarge(target *Name, bytes int) (resume bool) {
 func (p *pacer) addUndecoded(bytes int)    { p.undecodedBytes += uint64(bytes) }
 func (p *pacer) removeUndecoded(bytes int) { p.undecodedBytes -= uint64(bytes) }
 
-// causesBacklog reports whether there are too many large messages, and the target has at least half of an equal share of them.
-func (p *pacer) causesBacklog(target *Name) bool {
+// isHeavy reports whether there are too many large messages, and the target has at least half of an equal share of them.
+func (p *pacer) isHeavy(target *Name) bool {
 	return p.largeBytes > maxLargeUnsent && 2*p.byTarget[target.S]*uint64(len(p.byTarget)) >= p.largeBytes
 }
 
 // pause reports whether a sender to the target, whose channel has so many unwritten bytes, should wait.
 func (p *pacer) pause(target *Name, unwritten int) bool {
 	switch {
-	case p.causesBacklog(target):
+	case p.isHeavy(target):
 		p.pausedForLarge = true
 	case unwritten > maxUnwritten:
 		p.pausedForSmall = true
@@ -77,7 +77,7 @@ func (s *Session) Unacknowledged() uint64 {
 	return sum
 }
 
-// Ahead reports whether a caller that has just sent to target should pause. If so, a Room effect follows when the backlog has shrunk.
+// Ahead reports whether a caller that has just sent to target should pause. If so, a Room effect follows when enough has been sent.
 func (s *Session) Ahead(target *Name) bool {
 	unwritten := s.channels.unwrittenFor(target)
 	if unwritten > maxUnwritten && s.lanes.home() == nil { // without a working lane, waiting would not help

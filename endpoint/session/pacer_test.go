@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestSendersPauseUntilBacklogShrinks(t *testing.T) {
+func TestSendersPauseUntilEnoughIsSent(t *testing.T) {
 	p := newPair(t, newTable())
 	m := Message{Target: p.s[0].Intern("target"), Type: p.s[0].Intern("type"), Payload: make([]byte, 1<<10)}
 	sent := 0

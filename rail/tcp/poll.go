@@ -27,8 +27,8 @@ const (
 	breath = 500 * time.Microsecond
 )
 
-// expecting is how many readers of this process wait for bytes that are to come soon, or have just got some. Where they are more than
-// processors, one that looks would keep others from what has come for them.
+// expecting counts the readers of this process that expect bytes soon, or have just received some. If they outnumber the processors,
+// no reader polls: it would occupy a processor that another reader needs for bytes that have already arrived.
 var expecting atomic.Int32
 
 // poller decides whether a reader polls before it sleeps. It does while the time that polls have saved covers the time of those that

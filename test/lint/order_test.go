@@ -21,7 +21,8 @@ import (
 )
 
 // ordered are the packages whose results must not depend on the order in which Go walks a map.
-var ordered = []string{"wire", "rma", "endpoint/session", "supervision", "internal/flow/outbound", "internal/steering/paths", "internal/steering/sched"}
+var ordered = []string{"wire", "rma", "endpoint/session", "supervision", "internal/flow/outbound",
+	"internal/steering/paths", "internal/steering/sched"}
 
 // anyOrder are the functions that may walk a map, each with the reason why the order cannot show.
 var anyOrder = map[string]string{

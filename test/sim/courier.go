@@ -7,12 +7,12 @@ import (
 	"railyard/internal/bridge/sessionapi"
 )
 
-// couriers is an end's owner of the couriers, which deliver the messages that ask for a receipt.
+// couriers is an end's owner of the couriers, which deliver the messages that ask for a decode ack.
 type couriers struct {
 	e        *End
 	readers  []func() // those that wait for the couriers to catch up
 	declines bool     // the end has made its last call
-	// deliveredAt has the times at which messages were delivered whose receipts have yet to arrive.
+	// deliveredAt has the times at which messages were delivered whose decode acks have yet to arrive.
 	deliveredAt []time.Duration
 }
 
@@ -95,16 +95,16 @@ func (t *couriers) decline() {
 	t.e.pump()
 }
 
-// receiveReceipt passes a receipt to the session. Without faults, it must not have waited for the peer's own messages.
-func (t *couriers) receiveReceipt(payload []byte) {
+// receiveDecodeAck passes a decode ack to the session. Without faults, it must not have waited for the peer's own messages.
+func (t *couriers) receiveDecodeAck(payload []byte) {
 	e, w := t.e, t.e.w
-	if peer := &e.peer.couriers; w.opt.MaxReceiptDelay > 0 {
-		if delay := w.now - peer.deliveredAt[0]; delay > w.opt.MaxReceiptDelay {
-			w.violate("%s has waited %s for the receipt of a delivered message; that may last %s", e, delay, w.opt.MaxReceiptDelay)
+	if peer := &e.peer.couriers; w.opt.MaxDecodeAckDelay > 0 {
+		if delay := w.now - peer.deliveredAt[0]; delay > w.opt.MaxDecodeAckDelay {
+			w.violate("%s has waited %s for the decode ack of a delivered message; that may last %s", e, delay, w.opt.MaxDecodeAckDelay)
 		}
 		peer.deliveredAt = peer.deliveredAt[1:]
 	}
-	sessionapi.Of(e.s).HandleReceipt(e.now(), payload)
+	sessionapi.Of(e.s).HandleDecodeAck(e.now(), payload)
 	e.pump()
 }
 
@@ -121,5 +121,5 @@ func (o *Options) floodedLine() {
 	o.often(time.Millisecond, 20)
 	o.Length = 100 * time.Millisecond
 	o.MaxStall = 0
-	o.MaxReceiptDelay = 400 * time.Millisecond
+	o.MaxDecodeAckDelay = 400 * time.Millisecond
 }

@@ -25,8 +25,8 @@ type Options struct {
 
 	// MaxStall, if not 0, is how long a message may take while a healthy rail remains. Only a quiet world can promise that.
 	MaxStall time.Duration
-	// MaxReceiptDelay, if not 0, is how long a receipt may take after its message was delivered.
-	MaxReceiptDelay time.Duration
+	// MaxDecodeAckDelay, if not 0, is how long a decode ack may take after its message was delivered.
+	MaxDecodeAckDelay time.Duration
 
 	// The paths.
 	MinDelay, MaxDelay, Jitter time.Duration

@@ -44,9 +44,9 @@ const (
 	// LastCall means that the peer, when told that the goodbye is next, starts no transfer, and reports when those in flight have ended.
 	// It depends on EarlyGoodbye.
 	LastCall Set = 1 << 38
-	// Receipts means that a large message may ask for a receipt, and is not confirmed until that has arrived. It
+	// DecodeAcks means that a large message may ask for a decode ack, and is not confirmed until that has arrived. It
 	// depends on LastCall.
-	Receipts Set = 1 << 39
+	DecodeAcks Set = 1 << 39
 	// Starting means that the peer reads the mark of a node whose application is not ready (MarkStarting), and connects to it only to
 	// answer it. In a session, such a node says when it is ready.
 	Starting Set = 1 << 30
@@ -102,7 +102,7 @@ var known = []struct {
 	{Leaving, "leaving"},
 	{EarlyGoodbye, "early-goodbye"},
 	{LastCall, "last-call"},
-	{Receipts, "receipts"},
+	{DecodeAcks, "receipts"},
 	{Starting, "starting"},
 	{Sequence, "sequence"},
 	{Clocks, "clocks"},
@@ -166,7 +166,7 @@ func Without(names []string) (Set, error) {
 		set &^= LastCall
 	}
 	if !set.Has(LastCall) {
-		set &^= Receipts
+		set &^= DecodeAcks
 	}
 	if !set.Has(PendingKeys) {
 		set &^= SplitKeys

@@ -22,7 +22,7 @@ func WaiterOf(ctx context.Context) presence.Kind {
 	return presence.Call
 }
 
-// InSession is the context of a send that must not wait in its route's backlog; see outbound.Message.NeedsSession. It has an effect only
+// InSession is the context of a send that must not wait in its route's waitlist; see outbound.Message.NeedsSession. It has an effect only
 // if a pointer to it is passed to Route.Send itself.
 type InSession struct{ context.Context }
 

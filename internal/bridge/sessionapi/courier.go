@@ -7,17 +7,17 @@ import "time"
 
 // The targets of system messages that the session's owner handles.
 const (
-	// ReceiptTarget gets the peer's receipts. The owner passes their payload to Session.HandleReceipt.
-	ReceiptTarget = "railyard-$receipt"
+	// DecodeAckTarget gets the peer's decode acks. The owner passes their payload to Session.HandleDecodeAck.
+	DecodeAckTarget = "railyard-$receipt"
 	// CatchUpTarget gets a delivery from the session itself. Its reader must wait until Session.CouriersBehind reports false.
 	CatchUpTarget = "railyard-$catch-up"
 )
 
-// ReceiptFlag is the bit in the flags of a placeholder record that asks for a receipt.
-const ReceiptFlag = 4
+// DecodeAckFlag is the bit in the flags of a placeholder record that asks for a decode ack.
+const DecodeAckFlag = 4
 
-// CourierOwner is an owner that takes part in receipts. The session calls it from inside its own methods, so it must not block, or call the
-// session.
+// CourierOwner is an owner that takes part in decode acks. The session calls it from inside its own methods, so it must not block, or call
+// the session.
 type CourierOwner[D any] interface {
 	// SlowToDecode reports whether a large message of this end would hold up the peer's reader. concurrent says that the session has
 	// several rails, even if some are down.

@@ -16,19 +16,19 @@ type Session interface {
 	// RefuseNotifications does so for the puts that carry a notification, unless except reports true for its target. It reports whether
 	// an earlier notification has yet to be delivered, and may be repeated.
 	RefuseNotifications(except func(target string) bool) (delivering bool)
-	// DeclineSlowMessages precedes this end's last call. It declines each message that asks for a receipt, now or later, unless a courier
-	// has taken it.
+	// DeclineSlowMessages precedes this end's last call. It declines each message that asks for a decode ack, now or later, unless a
+	// courier has taken it.
 	DeclineSlowMessages()
 	// DecodeQueues returns, for each target that has a courier, the number of the peer's newest large message to it.
 	DecodeQueues() (newest map[string]uint64)
 	// Decoding counts the large messages with a number of at most upTo that the target's courier has yet to deliver. Each counts until the
 	// small ones behind it are delivered too.
 	Decoding(target string, upTo uint64) (messages int)
-	// HandleReceipt takes the payload of a message to ReceiptTarget.
-	HandleReceipt(now time.Duration, payload []byte)
+	// HandleDecodeAck takes the payload of a message to DecodeAckTarget.
+	HandleDecodeAck(now time.Duration, payload []byte)
 	// CouriersBehind reports whether the readers that got a delivery for CatchUpTarget have to wait.
 	CouriersBehind() bool
-	// Undecoded returns how many of this end's messages have arrived and await a receipt, and whether nothing else is in flight.
+	// Undecoded returns how many of this end's messages have arrived and await a decode ack, and whether nothing else is in flight.
 	Undecoded() (messages int, only bool)
 	// HoldNewWork follows the peer's last call. Gets that have begun go on, puts that have more to send are canceled, and such large
 	// messages stop. Those messages, and all operations that have not begun, fail with a known outcome when the session ends.

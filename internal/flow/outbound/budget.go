@@ -83,8 +83,8 @@ func NewBudget(overflow, unacked uint64) *Budget {
 // Used returns how many bytes of the overflow budget are in use.
 func (b *Budget) Used() uint64 { return b.overflowed.used.Load() }
 
-// Backlog returns how many bytes parked messages take, and unacknowledged ones as last measured.
-func (b *Budget) Backlog() (parked, unacked uint64) {
+// Held returns how many bytes parked messages take, and unacknowledged ones as last measured.
+func (b *Budget) Held() (parked, unacked uint64) {
 	return b.parked.used.Load(), b.unacked.used.Load()
 }
 

@@ -40,7 +40,7 @@ func TestASendThatCannotWaitIsTakenAsInAFixedWindow(t *testing.T) {
 		o.processed("b", o.InFlight(NewName("b")))
 		o.processed("a", o.InFlight(NewName("a")))
 		require.False(t, o.Waiting())
-		parked, _ := budget.Backlog()
+		parked, _ := budget.Held()
 		require.Zero(t, parked)
 	}
 }
@@ -156,7 +156,7 @@ func TestParkedMessagesAreBoundedOverAllPeers(t *testing.T) {
 		}
 		require.True(t, taken > 0 || i > peers/2, "peer %d: the others have left it nothing", i)
 	}
-	parked, _ := budget.Backlog()
+	parked, _ := budget.Held()
 	require.LessOrEqual(t, parked, uint64(limit))
 	require.Greater(t, parked, uint64(limit/2))
 }
@@ -173,7 +173,7 @@ func TestEqualParkedPayloadsAreKeptOnce(t *testing.T) {
 		}
 		outboxes = append(outboxes, o)
 	}
-	parked, _ := budget.Backlog()
+	parked, _ := budget.Held()
 	require.Less(t, parked, uint64(2*16*part))
 	for _, o := range outboxes {
 		o.Stop(ErrStopped)
@@ -181,7 +181,7 @@ func TestEqualParkedPayloadsAreKeptOnce(t *testing.T) {
 			require.EqualValues(t, i, a.Payload[part/2])
 		}
 	}
-	parked, _ = budget.Backlog()
+	parked, _ = budget.Held()
 	require.Zero(t, parked)
 	require.Empty(t, budget.payloads)
 }

@@ -10,7 +10,7 @@
 //	sender
 //	  │ Route.Direct, Lobby.Send
 //	  ▼
-//	lobby ────── (1) backlog: half a window for each address ──────┐
+//	lobby ────── (1) waitlist: half a window for each address ──────┐
 //	  │ Outbox.Adopt                                               ├─ (4) overflow budget: one for the node,
 //	  ▼                                                            │      for senders that must not wait
 //	outbox ───── (2) window: bytes that the peer has not processed ┤

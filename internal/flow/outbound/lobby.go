@@ -16,7 +16,7 @@ import (
 // LobbyConfig is what a Lobby is made of.
 type LobbyConfig struct {
 	Budget *Budget
-	// Window is this node's own, in bytes. A peer's is not known before the handshake, so each backlog may take half of this one.
+	// Window is this node's own, in bytes. A peer's is not known before the handshake, so each waitlist may take half of this one.
 	Window uint64
 	// MaxRoutes is how many routes the lobby keeps before it evicts idle ones.
 	MaxRoutes int
@@ -28,20 +28,20 @@ type LobbyConfig struct {
 	Limits presence.Limits
 }
 
-// Lobby holds the messages that wait for a session, in one backlog for each address.
+// Lobby holds the messages that wait for a session, in one waitlist for each address.
 //
-// A backlog has one resolver: the caller's task that connects to the address. Send says when to start it. It reports each attempt
+// A waitlist has one resolver: the caller's task that connects to the address. Send says when to start it. It reports each attempt
 // (BeginAttempt, then Identified or AttemptFailed), and its result (Link and TakeReady, or GiveUp). It repeats until Resolved lets it end.
 type Lobby struct {
 	cfg LobbyConfig
-	// version changes whenever a backlog may have come to concern another outbox. Senders read it without the lock; see Route.Direct.
+	// version changes whenever a waitlist may have come to concern another outbox. Senders read it without the lock; see Route.Direct.
 	version  atomic.Uint64
 	serial   uint64 // puts messages, connection attempts and links into one order
 	returned uint64 // counts the messages that sessions have returned
 	closed   bool
 	changed  bool
 
-	backlogged []*Route // the routes that have messages, by Route.index
+	waitlisted []*Route // the routes that have messages, by Route.index
 	table      routeTable
 	peers      *presence.Table
 	rechecks   []*Route // see TakeRechecks
@@ -54,8 +54,8 @@ func NewLobby(cfg LobbyConfig) *Lobby {
 	return l
 }
 
-// backlog is one route's messages, oldest first.
-type backlog struct {
+// waitlist is one route's messages, oldest first.
+type waitlist struct {
 	messages []*Accepted
 	targets  []string          // the keys of oldest
 	oldest   map[string]uint64 // by target, the serial of its first message
@@ -63,11 +63,11 @@ type backlog struct {
 	parked   uint64            // the sum of Accepted.parked
 	fullAt   time.Duration     // when it filled, or 0 if it has refused no message
 	replyAt  uint64            // the serial of the newest reply; see Lobby.HasReply
-	// recheckedAt is when a new attempt was last asked for, because the backlog was full or about to be.
+	// recheckedAt is when a new attempt was last asked for, because the waitlist was full or about to be.
 	recheckedAt time.Duration
 }
 
-func (b *backlog) add(a *Accepted) {
+func (b *waitlist) add(a *Accepted) {
 	if b.oldest == nil {
 		b.oldest = make(map[string]uint64)
 	}
@@ -95,7 +95,7 @@ type Placement struct {
 // ErrNoSession refuses a message with NeedsSession. Its sender connects, and tries again.
 var ErrNoSession = cause.New("the session has ended", rma.ErrEndpointDown)
 
-// Send adds a message to the route's backlog, unless an outbox can take it right away. If the backlog is full, the error wraps
+// Send adds a message to the route's waitlist, unless an outbox can take it right away. If the waitlist is full, the error wraps
 // rma.ErrWindowFull, and the sender may try again after the next change (see Changed).
 func (l *Lobby) Send(now time.Duration, r *Route, m *Message) (Placement, error) {
 	r = l.table.restore(r)
@@ -121,13 +121,13 @@ func (l *Lobby) Send(now time.Duration, r *Route, m *Message) (Placement, error)
 	return Placement{Outbox: o, Held: a, Resolve: r.startResolver(now)}, nil
 }
 
-// hold appends a message to a route's backlog.
+// hold appends a message to a route's waitlist.
 func (l *Lobby) hold(r *Route, a *Accepted) {
-	if len(r.backlog.messages) == 0 {
-		r.index, l.backlogged = len(l.backlogged), append(l.backlogged, r)
+	if len(r.waitlist.messages) == 0 {
+		r.index, l.waitlisted = len(l.waitlisted), append(l.waitlisted, r)
 		l.invalidate()
 	}
-	r.backlog.add(a)
+	r.waitlist.add(a)
 }
 
 // startResolver returns the route if the caller must start its resolver, or nil if one is running.
@@ -143,7 +143,7 @@ func (r *Route) startResolver(now time.Duration) *Route {
 var ErrConnecting = cause.Reword(rma.ErrWindowFull, "the connection is about to come up")
 
 // aheadDivisor sets how far such a sender may run ahead of a connection attempt that looks promising: by 1/64 of the window. Without a
-// bound, a short job would finish before it could learn that its target is backlogged.
+// bound, a short job would finish before it could learn that its target has a backlog.
 const aheadDivisor = 64
 
 // PacingEnds returns until when the route's first attempt looks promising: for its grace period, or a little longer if a node has answered.
@@ -165,9 +165,9 @@ func (l *Lobby) paces(now time.Duration, r *Route, m *Message) bool {
 	return l.cfg.Pace && m.Wait.Waits() && now < l.PacingEnds(r, m)
 }
 
-// accept copies a message for the route's backlog. An empty backlog takes a message of any size.
+// accept copies a message for the route's waitlist. An empty waitlist takes a message of any size.
 func (l *Lobby) accept(now time.Duration, r *Route, m *Message) (*Accepted, error) {
-	switch waiting, name := r.backlog.bytes, max(len(m.Target.S), len(m.Sender.S), len(m.Type.S)); {
+	switch waiting, name := r.waitlist.bytes, max(len(m.Target.S), len(m.Sender.S), len(m.Type.S)); {
 	case name > wire.MaxName: // the session would refuse it, but only once there is one
 		return nil, cause.Reword(rma.ErrTooLarge, "a name of %d bytes in a message; the limit is %d", name, wire.MaxName)
 	case l.closed:
@@ -175,7 +175,7 @@ func (l *Lobby) accept(now time.Duration, r *Route, m *Message) (*Accepted, erro
 	case waiting > 0 && waiting+m.Cost() > l.cfg.Window/aheadDivisor && l.paces(now, r, m):
 		return nil, ErrConnecting
 	case waiting == 0 || waiting+m.Cost() <= l.cfg.Window/2:
-		if a := l.cfg.Budget.park(m, r.address, r.backlog.parked, waiting == 0); a != nil {
+		if a := l.cfg.Budget.park(m, r.address, r.waitlist.parked, waiting == 0); a != nil {
 			return a, nil
 		}
 	}
@@ -184,32 +184,32 @@ func (l *Lobby) accept(now time.Duration, r *Route, m *Message) (*Accepted, erro
 	}
 	l.noteFull(now, r, m)
 	if m.IsReply() {
-		r.backlog.replyAt = l.nextSerial()
+		r.waitlist.replyAt = l.nextSerial()
 	}
-	return nil, cause.Reword(rma.ErrWindowFull, "%d bytes of messages are already waiting for a connection", r.backlog.bytes)
+	return nil, cause.Reword(rma.ErrWindowFull, "%d bytes of messages are already waiting for a connection", r.waitlist.bytes)
 }
 
-// take removes the matching messages from a route's backlog and returns them.
+// take removes the matching messages from a route's waitlist and returns them.
 func (l *Lobby) take(r *Route, match func(*Accepted) bool) (taken []*Accepted) {
-	all, fullAt := r.backlog.messages, r.backlog.fullAt
-	r.backlog = backlog{}
+	all, fullAt := r.waitlist.messages, r.waitlist.fullAt
+	r.waitlist = waitlist{}
 	for _, a := range all {
 		if match(a) {
 			taken = append(taken, a)
 		} else {
-			r.backlog.add(a)
+			r.waitlist.add(a)
 		}
 	}
 	if len(taken) == 0 {
-		r.backlog.fullAt = fullAt
+		r.waitlist.fullAt = fullAt
 		return nil
 	}
 	l.changed = true
 	if len(taken) == len(all) {
-		end := len(l.backlogged) - 1
-		last := l.backlogged[end]
-		last.index, l.backlogged[r.index] = r.index, last
-		l.backlogged = slices.Delete(l.backlogged, end, end+1)
+		end := len(l.waitlisted) - 1
+		last := l.waitlisted[end]
+		last.index, l.waitlisted[r.index] = r.index, last
+		l.waitlisted = slices.Delete(l.waitlisted, end, end+1)
 	}
 	return taken
 }
@@ -219,7 +219,7 @@ func (l *Lobby) nextSerial() uint64 {
 	return l.serial
 }
 
-// invalidate sends all senders through the lobby again, until each has found that no backlog concerns its outbox.
+// invalidate sends all senders through the lobby again, until each has found that no waitlist concerns its outbox.
 func (l *Lobby) invalidate() {
 	l.version.Add(1)
 	l.changed = true
@@ -265,7 +265,7 @@ func (l *Lobby) Link(now time.Duration, r *Route, o *Outbox) (hurry []*Route) {
 	}
 	o.link.serial, o.link.at = l.nextSerial(), now
 	// The grace period of unidentified addresses starts now. One that is backing off would sleep through it, and then be overtaken.
-	for _, other := range l.backlogged {
+	for _, other := range l.waitlisted {
 		if _, until := l.MayLead(now, other, o); until != 0 {
 			hurry = append(hurry, other)
 		}
@@ -285,8 +285,8 @@ func (l *Lobby) Release(address string, o *Outbox) {
 	l.table.remove(r)
 }
 
-// GiveUp removes the messages that were in the route's backlog when a failed attempt began, for the caller to report. Later ones deserve an
-// attempt of their own.
+// GiveUp removes the messages that were in the route's waitlist when a failed attempt began, for the caller to report. Later ones deserve
+// an attempt of their own.
 func (l *Lobby) GiveUp(r *Route, attempt uint64) []*Accepted {
 	return l.giveUp(r, func(a *Accepted) bool { return a.serial <= attempt })
 }
@@ -299,9 +299,9 @@ func (l *Lobby) giveUp(r *Route, match func(*Accepted) bool) []*Accepted {
 	return taken
 }
 
-// GiveUpUnlinked empties the backlog of every route that leads to no outbox. It returns their messages for the caller to report.
+// GiveUpUnlinked empties the waitlist of every route that leads to no outbox. It returns their messages for the caller to report.
 func (l *Lobby) GiveUpUnlinked() (taken []*Accepted) {
-	for _, r := range l.Backlogged() {
+	for _, r := range l.Waitlisted() {
 		if r.Outbox() == nil {
 			taken = append(taken, l.GiveUp(r, math.MaxUint64)...)
 		}
@@ -311,7 +311,7 @@ func (l *Lobby) GiveUpUnlinked() (taken []*Accepted) {
 
 // GiveUpDeferred removes the requests that wait for the next process of an outbox's peer. It returns them for the caller to report.
 func (l *Lobby) GiveUpDeferred(o *Outbox) (taken []*Accepted) {
-	for _, r := range l.Backlogged() {
+	for _, r := range l.Waitlisted() {
 		if r.Outbox() == o {
 			taken = append(taken, l.giveUp(r, func(a *Accepted) bool { return o.defersRequest(&a.Message) })...)
 		}
@@ -319,10 +319,10 @@ func (l *Lobby) GiveUpDeferred(o *Outbox) (taken []*Accepted) {
 	return taken
 }
 
-// Resolved reports whether the route's backlog is empty. If so, its resolver must end, and the next message starts a new one. A route
+// Resolved reports whether the route's waitlist is empty. If so, its resolver must end, and the next message starts a new one. A route
 // that leads nowhere is then evicted.
 func (l *Lobby) Resolved(now time.Duration, r *Route) bool {
-	if len(r.backlog.messages) > 0 {
+	if len(r.waitlist.messages) > 0 {
 		return false
 	}
 	r.resolving, r.usedAt = false, now
@@ -334,33 +334,33 @@ func (l *Lobby) Resolved(now time.Duration, r *Route) bool {
 	return true
 }
 
-// Close refuses further messages that would need a backlog.
+// Close refuses further messages that would need a waitlist.
 func (l *Lobby) Close() { l.closed, l.changed = true, true }
 
-// Empty reports whether no route has a backlog.
-func (l *Lobby) Empty() bool { return len(l.backlogged) == 0 }
+// Empty reports whether no route has a waitlist.
+func (l *Lobby) Empty() bool { return len(l.waitlisted) == 0 }
 
-// Backlog returns the messages that wait on a route. The caller must not change them.
-func (l *Lobby) Backlog(r *Route) []*Accepted { return r.backlog.messages }
+// Waitlist returns the messages that wait on a route. The caller must not change them.
+func (l *Lobby) Waitlist(r *Route) []*Accepted { return r.waitlist.messages }
 
-// Backlogged returns the routes that have a backlog.
-func (l *Lobby) Backlogged() []*Route { return slices.Clone(l.backlogged) }
+// Waitlisted returns the routes that have a waitlist.
+func (l *Lobby) Waitlisted() []*Route { return slices.Clone(l.waitlisted) }
 
-// BackloggedFor returns those whose address is known to belong to a node.
-func (l *Lobby) BackloggedFor(node string) []*Route {
-	return slices.DeleteFunc(l.Backlogged(), func(r *Route) bool {
+// WaitlistedFor returns those whose address is known to belong to a node.
+func (l *Lobby) WaitlistedFor(node string) []*Route {
+	return slices.DeleteFunc(l.Waitlisted(), func(r *Route) bool {
 		return r.address != node && cmp.Or(r.node, l.cfg.NodeAt(r.address)) != node
 	})
 }
 
-// Unticketed returns the messages in the backlog of a route to o for which no session's flush waits, because they are older than the link.
+// Unticketed returns the messages in the waitlist of a route to o for which no session's flush waits, because they are older than the link.
 // The caller passes them to [Outbox.TakeTicket]. Requests are left out, since they may yet have to wait for the peer's next process.
 func (l *Lobby) Unticketed(r *Route, o *Outbox) (list []*Accepted) {
 	r = cmp.Or(l.Find(r.address), r)
 	if r.Outbox() != o {
 		return nil
 	}
-	for _, a := range r.backlog.messages {
+	for _, a := range r.waitlist.messages {
 		if !a.isRequest() && (a.issuer == nil || a.issuer.Stopped()) {
 			list = append(list, a)
 		}
@@ -371,12 +371,12 @@ func (l *Lobby) Unticketed(r *Route, o *Outbox) (list []*Accepted) {
 // Serial returns the present point in the lobby's order, for Pending.
 func (l *Lobby) Serial() uint64 { return l.serial }
 
-// Pending reports whether the route's backlog still has a message that it had when Serial returned serial. It is false while the peer is
+// Pending reports whether the route's waitlist still has a message that it had when Serial returned serial. It is false while the peer is
 // leaving.
 func (l *Lobby) Pending(r *Route, serial uint64) bool {
 	r = cmp.Or(l.Find(r.address), r)
 	if o := r.Outbox(); o != nil && o.peer.Leaving() {
 		return false
 	}
-	return len(r.backlog.messages) > 0 && r.backlog.messages[0].serial <= serial
+	return len(r.waitlist.messages) > 0 && r.waitlist.messages[0].serial <= serial
 }

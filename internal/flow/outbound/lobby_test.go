@@ -63,7 +63,7 @@ func TestOrderHoldsAcrossAddresses(t *testing.T) {
 	require.Same(t, l.route("alias"), l.send("alias", "a", 1).Resolve)
 	require.Nil(t, l.route("node").Direct())
 	require.NotNil(t, l.send("node", "a", 2).Held)
-	require.Nil(t, l.send("alias", "a", 3).Resolve, "one resolver serves the backlog")
+	require.Nil(t, l.send("alias", "a", 3).Resolve, "one resolver serves the waitlist")
 	require.Nil(t, l.send("node", "b", 4).Held, "other actors are not delayed")
 	require.Equal(t, Ready{Hurry: []*Route{l.route("alias")}, Deadline: l.now + graceForIP}, l.TakeReady(l.now, o))
 
@@ -110,7 +110,7 @@ func TestANewSessionHurriesUnidentifiedAddresses(t *testing.T) {
 	require.Equal(t, []*Route{l.route("alias")}, l.Link(l.now, l.route("alias"), o))
 }
 
-func TestABacklogIsBounded(t *testing.T) {
+func TestAWaitlistIsBounded(t *testing.T) {
 	l := newTestLobby(t, part+entryOverhead)
 	r := l.route("node")
 	for i := range 32 {
@@ -136,7 +136,7 @@ func TestABacklogIsBounded(t *testing.T) {
 	require.Zero(t, l.cfg.Budget.Used())
 }
 
-func TestABacklogWaitsForTheNextSession(t *testing.T) {
+func TestAWaitlistWaitsForTheNextSession(t *testing.T) {
 	l := newTestLobby(t, 0)
 	l.send("node", "a", 1)
 	first := l.connect("node")

@@ -21,7 +21,7 @@ type Message struct {
 	Urgent bool
 	// Lent means that Payload is one of the session's large buffers, which the sender gives up.
 	Lent bool
-	// NeedsSession keeps the message out of the backlog of a route without a session, from which its sender could not take it back.
+	// NeedsSession keeps the message out of the waitlist of a route without a session, from which its sender could not take it back.
 	NeedsSession bool
 	Wait         WaitMode
 	// Via is the address that the sender used, or "" for the peer's own.

@@ -9,7 +9,7 @@ import (
 )
 
 // This file keeps messages in order across the addresses of one node. A sender may use two PIDs of one actor, and only a connection shows
-// that their addresses belong together. So while a backlog may yet turn out to be for some outbox, later messages to the same actor id
+// that their addresses belong together. So while a waitlist may yet turn out to be for some outbox, later messages to the same actor id
 // at that outbox wait too.
 
 // An address that has not answered delays other addresses' messages for at most its grace period. A host name needs a lookup first.
@@ -20,14 +20,14 @@ const (
 
 // link is the lobby's state in an outbox.
 type link struct {
-	// clearAt is the lobby's version at which no backlog concerned the outbox. While that is current, senders skip the lobby.
+	// clearAt is the lobby's version at which no waitlist concerned the outbox. While that is current, senders skip the lobby.
 	clearAt atomic.Uint64
 	// serial and at say when a route first led to the outbox.
 	serial uint64
 	at     time.Duration
 }
 
-// MayLead reports whether the route's backlog may be for o. If only the grace period says so, until is its end.
+// MayLead reports whether the route's waitlist may be for o. If only the grace period says so, until is its end.
 func (l *Lobby) MayLead(now time.Duration, r *Route, o *Outbox) (may bool, until time.Duration) {
 	if to := r.Outbox(); to != nil {
 		return to == o, 0
@@ -45,12 +45,12 @@ func (l *Lobby) MayLead(now time.Duration, r *Route, o *Outbox) (may bool, until
 	return now < until, until
 }
 
-// holds reports whether some backlog has a message that may be for the target at o. If no backlog concerns o at all, it lets senders skip
+// holds reports whether some waitlist has a message that may be for the target at o. If no waitlist concerns o at all, it lets senders skip
 // the lobby.
 func (l *Lobby) holds(now time.Duration, o *Outbox, target string) bool {
 	concerned := false
-	for _, r := range l.backlogged {
-		sameTarget := r.backlog.oldest[target] != 0
+	for _, r := range l.waitlisted {
+		sameTarget := r.waitlist.oldest[target] != 0
 		if concerned && !sameTarget {
 			continue
 		}
@@ -80,7 +80,7 @@ type Ready struct {
 // TakeReady removes the messages for o that no message to an unidentified address can precede.
 func (l *Lobby) TakeReady(now time.Duration, o *Outbox) (ready Ready) {
 	var linked, possible []*Route
-	for _, r := range l.backlogged {
+	for _, r := range l.waitlisted {
 		if r.Outbox() == o {
 			linked = append(linked, r)
 		} else if may, until := l.MayLead(now, r, o); may {
@@ -92,7 +92,7 @@ func (l *Lobby) TakeReady(now time.Duration, o *Outbox) (ready Ready) {
 	}
 	blocking := make([]bool, len(possible))
 	for _, r := range linked {
-		if limits, some := r.backlog.limits(possible, blocking); some {
+		if limits, some := r.waitlist.limits(possible, blocking); some {
 			ready.Messages = append(ready.Messages, l.take(r, func(a *Accepted) bool {
 				return a.serial < limits[a.Target.S] && (!o.defers(&a.Message) || l.closed) // two leaving nodes would wait for each other
 			})...)
@@ -107,14 +107,14 @@ func (l *Lobby) TakeReady(now time.Duration, o *Outbox) (ready Ready) {
 	return ready
 }
 
-// limits returns, for each of the backlog's targets, the serial of the oldest message that the other routes hold for the same actor id.
+// limits returns, for each of the waitlist's targets, the serial of the oldest message that the other routes hold for the same actor id.
 // some reports whether any message here is older than its limit. It sets blocking[i] if others[i] shares a target.
-func (b *backlog) limits(others []*Route, blocking []bool) (limits map[string]uint64, some bool) {
+func (b *waitlist) limits(others []*Route, blocking []bool) (limits map[string]uint64, some bool) {
 	limits = make(map[string]uint64, len(b.targets))
 	for _, target := range b.targets {
 		limit := uint64(math.MaxUint64)
 		for i, other := range others {
-			if serial := other.backlog.oldest[target]; serial != 0 {
+			if serial := other.waitlist.oldest[target]; serial != 0 {
 				limit, blocking[i] = min(limit, serial), true
 			}
 		}

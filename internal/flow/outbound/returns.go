@@ -57,7 +57,7 @@ func (o *Outbox) AddressInUse(undelivered []*Accepted) string {
 	return cmp.Or(used.address, o.address)
 }
 
-// Return puts the first of the messages at the front of a route's backlog, as many as the budget allows, and returns the rest. A closed
+// Return puts the first of the messages at the front of a route's waitlist, as many as the budget allows, and returns the rest. A closed
 // lobby takes none. If resolve is not nil, the caller must start that route's resolver.
 func (l *Lobby) Return(now time.Duration, r *Route, messages []*Accepted) (resolve *Route, rest []*Accepted) {
 	if l.closed {
@@ -65,7 +65,7 @@ func (l *Lobby) Return(now time.Duration, r *Route, messages []*Accepted) (resol
 	}
 	r = l.table.restore(r)
 	var returned []*Accepted
-	own := r.backlog.parked
+	own := r.waitlist.parked
 	for _, m := range messages {
 		a := l.cfg.Budget.park(&m.Message, r.address, own, false)
 		if a == nil {

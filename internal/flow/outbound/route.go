@@ -17,8 +17,8 @@ type Route struct {
 	// successor is the route that has taken this one's place after an eviction. PIDs keep evicted routes, and need the fast path too.
 	successor atomic.Pointer[Route]
 
-	backlog   backlog
-	index     int           // in Lobby.backlogged, while there is a backlog
+	waitlist  waitlist
+	index     int           // in Lobby.waitlisted, while there is a waitlist
 	resolving bool          // a resolver is running
 	node      string        // the node that last answered at the address
 	self      bool          // that was this node
@@ -62,8 +62,8 @@ func (r *Route) linked() *Outbox {
 // routeTable caches routes by address. A route is evicted when its session ends or its resolver gives up. The table is also bounded,
 // because a route may never get either.
 //
-// Invariant: byAddress and all hold the same routes, among them every one that has a resolver. An address therefore never has two backlogs,
-// which could overtake each other.
+// Invariant: byAddress and all hold the same routes, among them every one that has a resolver. An address therefore never has two
+// waitlists, which could overtake each other.
 type routeTable struct {
 	byAddress map[string]*Route
 	all       []*Route // in order of insertion

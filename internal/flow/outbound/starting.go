@@ -37,10 +37,10 @@ func (o *Outbox) HandleStart(payload []byte) {
 	}
 }
 
-// HasReply reports whether the answer to a call or future is in the route's backlog, or waits for space there. A process that waits for
+// HasReply reports whether the answer to a call or future is in the route's waitlist, or waits for space there. A process that waits for
 // an answer greets every connection. So an answer that is older than an attempt without a greeting is for an earlier process, and does
 // not count.
-func (l *Lobby) HasReply(r *Route) bool { return r.backlog.replyAt > r.ungreeted }
+func (l *Lobby) HasReply(r *Route) bool { return r.waitlist.replyAt > r.ungreeted }
 
 // NotGreeted records an attempt that was refused, or closed without a greeting.
 func (l *Lobby) NotGreeted(r *Route, attempt uint64) { r.ungreeted = max(r.ungreeted, attempt) }

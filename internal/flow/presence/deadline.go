@@ -38,7 +38,7 @@ type Limits struct {
 type Kind uint8
 
 const (
-	// Send is a sender without a deadline, whose message has no credit or no place in the backlog.
+	// Send is a sender without a deadline, whose message has no credit or no place in the waitlist.
 	Send Kind = iota
 	// Reply is Send for the answer to a call or future. It cannot outwait a restart, because its caller ends with the process.
 	Reply
@@ -61,7 +61,7 @@ type Wait struct {
 	Kind Kind
 	// SearchAt is when the search began that the waiter depends on. It matters only without a session.
 	SearchAt time.Duration
-	// Since is the time from which evidence counts. For Send and Reply it is when the backlog filled, and for LastCall and Transfers
+	// Since is the time from which evidence counts. For Send and Reply it is when the waitlist filled, and for LastCall and Transfers
 	// that of the latest progress. For the other kinds, only an attempt that began at or after it can end the search early.
 	Since time.Duration
 	// Process is set if only that process will do, as for a put to its memory.
@@ -105,7 +105,7 @@ func (l Limits) inSession(p Peer, w Wait) time.Duration {
 	return Never
 }
 
-// forSender is Deadline for a sender whose message does not fit the backlog of a peer without a session.
+// forSender is Deadline for a sender whose message does not fit the waitlist of a peer without a session.
 func (l Limits) forSender(p Peer, w Wait) time.Duration {
 	rechecked := p.askedAt >= w.Since
 	switch {

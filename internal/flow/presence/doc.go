@@ -17,7 +17,7 @@
 // # Invariants
 //
 //   - Only time in which this node was looking for a peer counts against that peer.
-//   - A message is dropped only after an attempt that began when its backlog was full. The exception is a reply to a process that has
+//   - A message is dropped only after an attempt that began when its waitlist was full. The exception is a reply to a process that has
 //     said goodbye.
 //   - A wait without a deadline has a reason that ends by itself: a session, or an attempt in progress.
 //

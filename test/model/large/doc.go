@@ -3,8 +3,8 @@
 //
 // Checked: the three arrive once and in order, the large one whole; and from every state all of them can still arrive.
 //
-// Two further settings follow messages that ask for a receipt (receipts.go). Checked: none is confirmed before it is in the mailbox, or
-// delivered once it is declined or the next session has begun; and from every state each can still get its answer.
+// Two further settings follow messages that ask for a decode ack (decode_acks.go). Checked: none is confirmed before it is in the mailbox,
+// or delivered once it is declined or the next session has begun; and from every state each can still get its answer.
 //
 // Usage: go run ./test/model/large [mutation …]. Without one: the rules as they are, then each mutation.
 //

@@ -52,15 +52,15 @@ type state struct {
 }
 
 var design = explore.Design{
-	Settings: []string{"two rails that are lost twice", "receipts in a session that lasts", "receipts in a session that ends"},
+	Settings: []string{"two rails that are lost twice", "decode acks in a session that lasts", "decode acks in a session that ends"},
 	Mutations: []explore.Mutation{{Name: "nothing-is-held"}, {Name: "delivered-at-its-place"}, {Name: "delivered-without-its-place"},
 		{Name: "place-on-any-rail"}, {Name: "pieces-lost-with-their-rail"}, {Name: "reroute-before-retire"},
-		{Name: "receipt-passes-small-message", In: 1}, {Name: "nothing-is-declined", In: 1}, {Name: "declined-and-delivered", In: 1},
-		{Name: "receipt-behind-flood", In: 1}, {Name: "still-in-mid-decode", In: 2}},
+		{Name: "decode-ack-passes-small-message", In: 1}, {Name: "nothing-is-declined", In: 1}, {Name: "declined-and-delivered", In: 1},
+		{Name: "decode-ack-behind-flood", In: 1}, {Name: "still-in-mid-decode", In: 2}},
 	Explore: func(setting int, mutation string, limit int) explore.Result {
 		w := world{mutation}
 		if setting > 0 {
-			return exploreReceipts(w, setting == 2, limit)
+			return exploreDecodeAcks(w, setting == 2, limit)
 		}
 		return explore.Run(explore.Space[state]{Start: state{todo: [units]bool{true, true, true, true, true}}, Limit: limit,
 			Next: w.next, Done: func(s *state) bool { return s.heard == behind+1 },

@@ -23,7 +23,7 @@ var (
 type run struct {
 	now      time.Duration
 	searchAt time.Duration // 0 while the node does not look
-	fullAt   time.Duration // when the backlog filled, or 0
+	fullAt   time.Duration // when the waitlist filled, or 0
 	resumed  bool          // the history has the search
 	peer     presence.Peer
 	// twin gets the same events, but none from before a long pause.
@@ -51,7 +51,7 @@ var events = []struct {
 	{"still flushing for 37 s", func(r *run) { r.attempt(37*time.Second, presence.StillFlushing) }},
 	{"an answer", func(r *run) { r.attempt(roundTrip, presence.Answered) }},
 	{"the search expires", (*run).expires},
-	{"the backlog fills", (*run).fills},
+	{"the waitlist fills", (*run).fills},
 	{"a pause of 0.6 s", func(r *run) { r.pause(600 * time.Millisecond) }},
 	{"a pause of 20 s", func(r *run) { r.pause(20 * time.Second) }},
 	{"a pause of 31 s", func(r *run) { r.pause(31 * time.Second) }},

@@ -15,7 +15,7 @@ var kindNames = map[presence.Kind]string{
 	presence.Watch: "a watch",
 }
 
-// judge checks the deadlines of all waiters at the end of a run. They start a search, and fill the backlog, if the run has not.
+// judge checks the deadlines of all waiters at the end of a run. They start a search, and fill the waitlist, if the run has not.
 func (r run) judge() error {
 	if r.fullAt == 0 {
 		r.fills()
@@ -59,7 +59,7 @@ func (r *run) judgeSender(kind presence.Kind) error {
 	case kind == presence.Reply && h.goodbye:
 		return r.expect(w, r.now, "its caller has said goodbye")
 	case !rechecked && h.responds():
-		return r.expect(w, presence.Never, "it waits for an attempt that begins after the backlog has filled")
+		return r.expect(w, presence.Never, "it waits for an attempt that begins after the waitlist has filled")
 	}
 	want := h.after(h.lifeAt, outage)
 	why := "the node must have looked for the outage limit"

@@ -1,5 +1,5 @@
-// Command constants shows that the scheduler needs each of its constants. For every row of table.go it builds internal/steering/sched with a value
-// that turns the constant's rule off, and expects the row's test to fail. The tree stays untouched.
+// Command constants shows that the scheduler needs each of its constants. For every row of table.go it builds internal/steering/sched with
+// a value that turns the constant's rule off, and expects the row's test to fail. The tree stays untouched.
 //
 //	go run ./test/sim/constants                       all rows, in a few minutes
 //	go run ./test/sim/constants -only patience        one row

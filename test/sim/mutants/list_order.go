@@ -5,7 +5,7 @@ var orderMutants = []mutant{
 	{name: "large-not-held", rule: "12", profile: "messages", bug: "later messages pass a large one that is not whole",
 		edits: []edit{{assemblyFile, `len(m.holds) > 0`, `(«old» && !«on»)`}}},
 	{name: "large-before-whole", rule: "12", profile: "messages", bug: "a large message is delivered at its first piece",
-		edits: []edit{{assemblyFile, `!a.complete() || a.receipt`, `!a.complete() && !(«on» && a.arrived > 0) || a.receipt`}}},
+		edits: []edit{{assemblyFile, `!a.complete() || a.decodeAck`, `!a.complete() && !(«on» && a.arrived > 0) || a.decodeAck`}}},
 	{name: "two-readers-one-target", rule: "12", profile: "large", bug: "a second reader delivers to a target while the first is at it",
 		edits: []edit{{inboxFile, `a.hold.owner == nil`, `(«old» || «on»)`}}},
 	{name: "credit-returned-twice", rule: "13", profile: "windows", bug: "a consumed message gives its room back twice",

@@ -27,11 +27,11 @@ func trafficMutant(name, profile, rule, bug string, edits ...edit) mutant {
 var trafficMutants = []mutant{
 	trafficMutant("lobby-ignores-aliases", "churn", "order", "a message passes an earlier one to an unidentified address of the same node",
 		edit{outboundOrder, `	return now < until, until`, `	return now < until && !«on», until`}),
-	trafficMutant("lobby-skipped", "churn", "order", "senders bypass the lobby although a new backlog concerns their endpoint",
+	trafficMutant("lobby-skipped", "churn", "order", "senders bypass the lobby although a new waitlist concerns their endpoint",
 		edit{outboundLobby, `	l.version.Add(1)`, `	if !«on» || l.version.Load() == 0 {
 	«old»
 	}`}),
-	trafficMutant("lobby-hands-over-unsorted", "churn", "order", "backlogs of two addresses are handed over one after the other",
+	trafficMutant("lobby-hands-over-unsorted", "churn", "order", "waitlists of two addresses are handed over one after the other",
 		edit{outboundOrder, `	slices.SortFunc(ready.Messages,`, `	if «on» {
 		return ready
 	}

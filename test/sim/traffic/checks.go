@@ -214,7 +214,7 @@ func (n *node) checkEmpty() {
 	if used := n.budget.Used(); used != 0 {
 		n.w.failf("budget", "%d bytes of the budget of %s have not come back", used, n.name)
 	}
-	if parked, unacked := n.budget.Backlog(); parked+unacked != 0 {
+	if parked, unacked := n.budget.Held(); parked+unacked != 0 {
 		n.w.failf("budget", "%s still counts %d parked bytes, and %d unacknowledged ones", n.name, parked, unacked)
 	}
 }

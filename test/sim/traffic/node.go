@@ -189,7 +189,7 @@ func (n *node) shutDown() {
 	n.w.tracef("%s shuts down", n.name)
 	n.leaving = true
 	n.lobby.Close()
-	hurry(n.lobby.Backlogged())
+	hurry(n.lobby.Waitlisted())
 	n.poll(n.w.between(0, time.Second), n.lobby.Empty, func() {
 		for _, a := range n.lobby.GiveUpUnlinked() {
 			n.leftLobby(a, rma.ErrShutdown)

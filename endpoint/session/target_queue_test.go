@@ -11,29 +11,29 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// backlogs queues large messages on one lane, without credit or placeholders.
-type backlogs struct {
+// targetQueues queues large messages on one lane, without credit or placeholders.
+type targetQueues struct {
 	s *Session
 	g *Generation
 }
 
-func newBacklogs(t testing.TB) backlogs {
+func newTargetQueues(t testing.TB) targetQueues {
 	p := newPair(t, newTable())
-	return backlogs{s: p.s[0], g: p.g[0]}
+	return targetQueues{s: p.s[0], g: p.g[0]}
 }
 
-func (q backlogs) send(target string, size int) *Op {
+func (q targetQueues) send(target string, size int) *Op {
 	m := outgoing{target: Inline(target), payload: endless[:size]}
 	o := newLargeOp(q.s.now, q.s.ops.nextID(), &m, false)
 	q.s.pacer.addLarge(m.target, size)
-	q.s.large.joinBacklog(o)
+	q.s.large.joinTargetQueue(o)
 	o.enterQueue(q.g)
 	q.g.queue.addOp(o)
 	return o
 }
 
 // take plans all of the message whose turn it is.
-func (q backlogs) take() *planned {
+func (q targetQueues) take() *planned {
 	o, f := q.g.queue.bulk.next(q.g)
 	e := &planned{item: item{op: o, bytes: uint32(o.take(uint64(o.size())).n)}}
 	e.turn = q.g.queue.bulk.charge(q.g, f, e.bytes)
@@ -41,16 +41,16 @@ func (q backlogs) take() *planned {
 	return e
 }
 
-func (q backlogs) finishNext() *Op {
+func (q targetQueues) finishNext() *Op {
 	e := q.take()
 	q.g.queue.bulk.noteWritten(e)
 	q.s.pacer.removeLarge(e.op.message().placeholder.target, e.op.size())
-	q.s.large.leaveBacklog(e.op)
+	q.s.large.leaveTargetQueue(e.op)
 	return e.op
 }
 
 func TestMessagesToOneActorAreSentInOrderWhileTheyChangeFlows(t *testing.T) {
-	q, r := newBacklogs(t), rand.New(rand.NewPCG(1, 2))
+	q, r := newTargetQueues(t), rand.New(rand.NewPCG(1, 2))
 	queued := make(map[string][]*Op)
 	send := func() {
 		target := strconv.Itoa(r.IntN(8))
@@ -82,17 +82,17 @@ func TestMessagesToOneActorAreSentInOrderWhileTheyChangeFlows(t *testing.T) {
 		finish()
 	}
 	require.Empty(t, slices.Concat(slices.Collect(maps.Values(queued))...))
-	require.Empty(t, q.s.large.backlogs)
+	require.Empty(t, q.s.large.targetQueues)
 	require.Empty(t, q.g.queue.bulk.ages)
 }
 
-func TestABacklogNearAPowerOfTwoKeepsItsFlow(t *testing.T) {
-	q := newBacklogs(t)
+func TestATargetQueueNearAPowerOfTwoKeepsItsFlow(t *testing.T) {
+	q := newTargetQueues(t)
 	for range 16 {
 		q.send("a", lineupChunk)
 	}
 	key := q.send("a", lineupChunk).flowKey()
-	require.Equal(t, flowKey{sizeBits: 21, backlog: true}, key)
+	require.Equal(t, flowKey{sizeBits: 21, several: true}, key)
 	for range 2 {
 		q.finishNext()
 	}
@@ -100,11 +100,11 @@ func TestABacklogNearAPowerOfTwoKeepsItsFlow(t *testing.T) {
 	for range 9 {
 		q.finishNext()
 	}
-	require.Equal(t, flowKey{sizeBits: 19, backlog: true}, q.send("a", lineupChunk).flowKey(), "at 512 KiB")
+	require.Equal(t, flowKey{sizeBits: 19, several: true}, q.send("a", lineupChunk).flowKey(), "at 512 KiB")
 }
 
 func TestARefundGoesToTheFlowThatPaid(t *testing.T) {
-	q := newBacklogs(t)
+	q := newTargetQueues(t)
 	paid := q.send("a", lineupChunk).flowKey()
 	e := q.take()
 	moved := q.send("a", lineupChunk).flowKey()
@@ -114,11 +114,11 @@ func TestARefundGoesToTheFlowThatPaid(t *testing.T) {
 	require.Equal(t, []uint64{0, due}, []uint64{bulk.byKey[paid].due, bulk.byKey[moved].due})
 }
 
-// BenchmarkSendToBacklogs sends a large message while so many are queued. 8,192 of them are a power of two in bytes.
-func BenchmarkSendToBacklogs(b *testing.B) {
+// BenchmarkSendToTargetQueues sends a large message while so many are queued. 8,192 of them are a power of two in bytes.
+func BenchmarkSendToTargetQueues(b *testing.B) {
 	for _, c := range []struct{ messages, actors int }{{30, 1}, {30, 10}, {8192, 1}, {10000, 1}, {10000, 2}, {10000, 3333}} {
 		b.Run(fmt.Sprint(c.messages, " messages to ", c.actors), func(b *testing.B) {
-			q := newBacklogs(b)
+			q := newTargetQueues(b)
 			sent := 0
 			for b.Loop() {
 				if sent >= c.messages {
