@@ -39,12 +39,18 @@ func (m *mistakes) init(n *Node) {
 
 // warn logs a line, unless it has been logged about that subject.
 func (m *mistakes) warn(line string, subject zap.Field, details ...zap.Field) {
-	key := mistake{line, subject.String}
+	if m.isNew(mistake{line, subject.String}) {
+		m.log.Warn(line, append([]zap.Field{subject}, details...)...)
+	}
+}
+
+// isNew records a mistake, and reports whether the node has yet to warn of it.
+func (m *mistakes) isNew(key mistake) bool {
 	if _, warned := m.warned.Get(key); warned {
-		return
+		return false
 	}
 	m.warned.Put(key, struct{}{})
-	m.log.Warn(line, append([]zap.Field{subject}, details...)...)
+	return true
 }
 
 // warnOfMessage is warn for a message that can never arrive. It ignores those of protoactor and of this library, and a nil one, which
