@@ -128,6 +128,7 @@ var (
 type failureSerializer struct {
 	sentinels map[string]error // Config.Errors
 	json      codec.JSONTypes
+	unlisted  func(name, peer string) // is called with each sentinel of a reply that only the peer has in its Config.Errors
 }
 
 // wireFailure is a callFailure as JSON. Builtin and Registered name the sentinels that the error matches. Type and Value are set if
@@ -188,6 +189,11 @@ func (s failureSerializer) Decode(typeName string, payload []byte) (any, error) 
 	kind, err := failureKind(typeName), &remoteError{text: w.Text}
 	err.match(w.Builtin, kind.sentinels())
 	err.match(w.Registered, s.sentinels)
+	for _, name := range w.Registered {
+		if kind == failureAnswered && s.sentinels[name] == nil {
+			s.unlisted(name, w.Peer)
+		}
+	}
 	value, _ := s.json.Value(w.Type, w.Value) // an error that this node does not know, or cannot decode, is still its text
 	if typed, ok := value.(error); ok {
 		if !slices.ContainsFunc(err.sentinels, func(sentinel error) bool { return !errors.Is(typed, sentinel) }) {

@@ -110,6 +110,12 @@ func (n *Node) warnOfSecondReply(message any) {
 		"subscriber's own PID into the request", actor.UnwrapEnvelopeMessage(message))
 }
 
+// warnOfUnlistedError follows a reply whose error matches a sentinel that only the peer has in its Config.Errors.
+func (n *Node) warnOfUnlistedError(name, peer string) {
+	n.records.mistakes.warn("a reply's sentinel error is not in this node's Config.Errors, so errors.Is cannot find it; list it on both nodes",
+		zap.String("name", fmt.Sprintf("%.256s", name)), zap.String("peer", fmt.Sprintf("%.256s", peer)))
+}
+
 // warnOfCallInReceive follows a call's timeout, in the caller's goroutine.
 func (n *Node) warnOfCallInReceive(ctx context.Context, to *actor.PID) {
 	if request, ok := ctx.Value(requestKey{}).(context.Context); ok && request.Err() != nil { // the actor's own caller has given up

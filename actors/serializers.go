@@ -98,8 +98,8 @@ var (
 // ErrUnknownSerializer means that [SerializerHeader] names a serializer that is not registered.
 var ErrUnknownSerializer = codec.ErrUnknownSerializer
 
-func newCodec(system *actor.ActorSystem, c *Config) *codec.Codec {
-	custom := []codec.Serializer{failureSerializer{c.Errors, codec.NewJSONTypes(c.JSONTypes)}}
+func newCodec(system *actor.ActorSystem, c *Config, unlisted func(name, peer string)) *codec.Codec {
+	custom := []codec.Serializer{failureSerializer{c.Errors, codec.NewJSONTypes(c.JSONTypes), unlisted}}
 	for _, s := range c.Serializers {
 		custom = append(custom, s)
 	}
