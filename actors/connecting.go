@@ -17,7 +17,7 @@ func (n *Node) connect(caller context.Context, address string) (e *endpoint.Endp
 	if list := splitAddresses(address); len(list) > 1 {
 		e, err = n.manager().ConnectAny(ctx, list...)
 	} else {
-		e, err = n.manager().Connect(ctx, address)
+		e, err = n.manager().Connect(ctx, list[0])
 	}
 	if err != nil && n.ctx.Err() != nil {
 		return nil, cause.Of(err, cmp.Or(caller.Err(), rma.ErrShutdown))

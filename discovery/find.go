@@ -27,8 +27,19 @@ type Changing interface {
 // ErrNoName means that [DNS.Name] is empty.
 var ErrNoName = errors.New("discovery: DNS.Name is empty")
 
-// Static returns a [Finder] for a fixed list.
-func Static(addresses ...string) Finder { return static(slices.Clone(addresses)) }
+// Static returns a [Finder] for a fixed list. It ignores blank entries and the white space around the others, so it takes the lines of a
+// file as they are.
+func Static(addresses ...string) Finder {
+	var list static
+	for _, address := range addresses {
+		if address = strings.TrimSpace(strings.TrimPrefix(address, byteOrderMark)); address != "" {
+			list = append(list, address)
+		}
+	}
+	return list
+}
+
+const byteOrderMark = "\ufeff"
 
 type static []string
 

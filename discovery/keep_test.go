@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -59,6 +60,24 @@ func knows(t *testing.T, k *discovery.Keeper, nodes ...*actors.Node) {
 	}
 	slices.Sort(want)
 	require.Eventually(t, func() bool { return slices.Equal(want, k.Peers()) }, patience, time.Millisecond, "%q", want)
+}
+
+func TestStaticTakesTheLinesOfAFile(t *testing.T) {
+	a, b, c := start(t, "127.0.0.1:0"), start(t, "127.0.0.1:0"), start(t, "127.0.0.1:0")
+	finder := discovery.Static(strings.Split("\ufeff"+b.Address()+"\r\n\r\n\t"+c.Address()+" \n", "\n")...)
+	found, err := finder.Find(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, []string{b.Address(), c.Address()}, found)
+	knows(t, keep(t, a, finder), b, c)
+}
+
+type oneLine string
+
+func (l oneLine) Find(context.Context) ([]string, error) { return []string{string(l)}, nil }
+
+func TestAnyFinderMayKeepWhiteSpace(t *testing.T) {
+	a, b := start(t, "127.0.0.1:0"), start(t, "127.0.0.1:0")
+	knows(t, keep(t, a, oneLine(b.Address()+" \r")), b)
 }
 
 // A list with this node in it, one that is not there, and one that ends and comes back.
