@@ -49,7 +49,12 @@ func TestDrainThroughTheAdminPage(t *testing.T) {
 		return answer.StatusCode
 	}
 
-	try(codeFailed, "token", "drain", first, "--token-file", os.DevNull)
+	wrong := filepath.Join(t.TempDir(), "wrong")
+	require.NoError(t, os.WriteFile(wrong, []byte("another token\n"), 0o600))
+	for command, argument := range map[string]string{"drain": first, "top": "--once"} {
+		try(codeFailed, `requires a token, but --token-file "/dev/null" is empty`, command, argument, "--token-file", os.DevNull)
+		try(codeFailed, `wrong" is not the node's`, command, argument, "--token-file", wrong)
+	}
 	require.Equal(t, http.StatusForbidden, status(http.MethodPost, "api/drain", "nic="+first, "cross-site"))
 	require.Equal(t, http.StatusMethodNotAllowed, status(http.MethodGet, "api/drain?nic="+first, "", "same-origin"))
 	require.Equal(t, http.StatusBadRequest, status(http.MethodPost, "api/drain", "force=perhaps&nic="+first, "same-origin"))

@@ -59,6 +59,7 @@ func adminPage(address, tokenFile string) (*top.Node, error) {
 	if err != nil {
 		return nil, usageError{err}
 	}
+	node.TokenFile = tokenFile
 	return node, nil
 }
 

@@ -53,7 +53,7 @@ func (n *Node) post(ctx context.Context, route string, form url.Values) error {
 	case http.StatusNoContent:
 		return nil
 	case http.StatusUnauthorized:
-		return ErrToken
+		return n.tokenError()
 	case http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusOK:
 		return ErrNoDrain
 	case http.StatusConflict:

@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"railyard/internal/base/cause"
 	"railyard/snapshot"
 )
 
@@ -36,6 +37,9 @@ var (
 
 // Node is where a node's page is.
 type Node struct {
+	// TokenFile is the value of --token-file, if the token is from there.
+	TokenFile string
+
 	url    string
 	token  string
 	client *http.Client
@@ -73,7 +77,7 @@ func (n *Node) Raw(ctx context.Context) ([]byte, error) {
 	defer answer.Body.Close()
 	switch {
 	case answer.StatusCode == http.StatusUnauthorized:
-		return nil, ErrToken
+		return nil, n.tokenError()
 	case answer.StatusCode != http.StatusOK:
 		return nil, fmt.Errorf("%w: %s", ErrAnswer, answer.Status)
 	}
@@ -82,6 +86,17 @@ func (n *Node) Raw(ctx context.Context) ([]byte, error) {
 		return nil, fmt.Errorf("reading the response: %w", err)
 	}
 	return text, nil
+}
+
+// tokenError returns the error for a request that the node has refused because of its token.
+func (n *Node) tokenError() error {
+	switch {
+	case n.TokenFile == "":
+		return ErrToken
+	case n.token == "":
+		return cause.Reword(ErrToken, "the node requires a token, but --token-file %q is empty", n.TokenFile)
+	}
+	return cause.Reword(ErrToken, "the token in --token-file %q is not the node's", n.TokenFile)
 }
 
 // send makes a request. Its error does not quote an answer in another protocol, as that of net/http does.
