@@ -1,12 +1,13 @@
-// Figures as people read them. All units are decimal: 1 MB is 10^6 bytes.
+// Figures as people read them. Sizes are binary, as in the settings, and rates are decimal, as those of NICs are.
 
-const steps = [[1e9, 'G'], [1e6, 'M'], [1e3, 'k']];
+const decimal = [[1e9, 'G'], [1e6, 'M'], [1e3, 'k']];
+const binary = [[2 ** 30, 'Gi'], [2 ** 20, 'Mi'], [2 ** 10, 'Ki']];
 
 // Making a formatter costs far more than using it.
 const numbers = new Intl.NumberFormat('en'), times = new Intl.DateTimeFormat('en-GB', {timeStyle: 'medium'});
 const dates = new Intl.DateTimeFormat('en-GB', {dateStyle: 'medium', timeStyle: 'medium'});
 
-function scaled(n, unit) {
+function scaled(n, unit, steps) {
   for (const [size, prefix] of steps) {
     if (n >= size) {
       const v = n / size;
@@ -16,8 +17,8 @@ function scaled(n, unit) {
   return Math.round(n) + (unit ? ' ' + unit : '');
 }
 
-export const bytes = n => scaled(n, 'B');
-export const rate = n => scaled(n, 'B/s');
+export const bytes = n => scaled(n, 'B', binary);
+export const rate = n => scaled(n, 'B/s', decimal);
 export const count = n => numbers.format(Number(n));
 export const perSecond = n => (n > 0 && n < 9.95 ? n.toFixed(1) : count(Math.round(n))) + ' /s';
 export const nanos = ns => micros(ns / 1000);

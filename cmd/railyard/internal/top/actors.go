@@ -72,7 +72,7 @@ func (d *drawing) actors(f *Frame) (list []section) {
 		for _, s := range b.Senders {
 			senders = append(senders, fmt.Sprintf("%s (%s)", f.name(s.Peer), count(float64(s.Messages))))
 		}
-		rows = append(rows, fmt.Sprintf(backlogRow, id(b.Actor), count(float64(b.Messages)), size(float64(b.Bytes)), span(b.Age),
+		rows = append(rows, fmt.Sprintf(backlogRow, id(b.Actor), count(float64(b.Messages)), size(b.Bytes), span(b.Age),
 			count(b.ArrivalRate), count(b.ProcessingRate), strings.Join(senders, ", ")))
 	}
 	heading := fmt.Sprintf(backlogRow, id("ACTOR"), "BACKLOG", "MEMORY", "OLDEST", "IN/S", "DONE/S", "FED BY")

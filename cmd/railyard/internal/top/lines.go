@@ -47,7 +47,7 @@ var columns = []column{
 	{"OUT", 9, false, 0, func(l *railLine) string { return rate(l.out) }},
 	{"IN", 9, false, 0, func(l *railLine) string { return rate(l.in) }},
 	{"RTT", 7, false, 0, func(l *railLine) string { return span(time.Duration(l.RoundTrip) * time.Microsecond) }},
-	{"UNACKED", 8, false, 0, func(l *railLine) string { return size(float64(l.InFlight)) }},
+	{"UNACKED", 8, false, 0, func(l *railLine) string { return size(l.InFlight) }},
 	{"LOSS", 4, false, 80, func(l *railLine) string { return percent(l.Loss) }},
 	{"CAPACITY", 9, false, 110, func(l *railLine) string { return rate(l.Rate) }},
 	{"WEIGHT", 6, false, 110, func(l *railLine) string { return fmt.Sprintf("%.0f%%", 100*l.Weight) }},
@@ -224,7 +224,7 @@ func (d *drawing) below(f *Frame) []styledLine {
 			away, style = "ended", plain
 		}
 		list = append(list, styledLine{style, fmt.Sprintf("%s rail %d to %s: %s, %s rerouted, %s: %s",
-			o.At.Format("15:04:05"), o.Rail, f.name(o.Peer), gap, size(float64(o.Rerouted)), away, o.Cause)})
+			o.At.Format("15:04:05"), o.Rail, f.name(o.Peer), gap, size(o.Rerouted), away, o.Cause)})
 	}
 	list = append(list, styledLine{head, pad("EVENTS (newest first)", d.Width, true)})
 	for i := range min(room, len(f.Node.Events)) {

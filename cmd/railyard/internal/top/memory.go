@@ -12,7 +12,7 @@ func (d *drawing) memory(m snapshot.Memory) {
 	if m.Limit == 0 {
 		return
 	}
-	style, parts := plain, []string{fmt.Sprintf("memory %s of %s", size(float64(m.Used())), size(float64(m.Limit)))}
+	style, parts := plain, []string{fmt.Sprintf("memory %s of %s", size(m.Used()), size(m.Limit))}
 	for _, count := range []struct {
 		what string
 		n    int
@@ -22,14 +22,14 @@ func (d *drawing) memory(m snapshot.Memory) {
 		}
 	}
 	if m.Departed > 0 {
-		parts = append(parts, "from departed peers "+size(float64(m.Departed)))
+		parts = append(parts, "from departed peers "+size(m.Departed))
 	}
 	for _, kind := range []struct {
 		name    string
 		holders []snapshot.Holder
 	}{{"actor", m.Actors}, {"service", m.Services}, {"peer", m.Peers}} {
 		if len(kind.holders) > 0 && kind.holders[0].Bytes >= m.Limit/100 {
-			parts = append(parts, fmt.Sprintf("%s %s %s", kind.name, kind.holders[0].Name, size(float64(kind.holders[0].Bytes))))
+			parts = append(parts, fmt.Sprintf("%s %s %s", kind.name, kind.holders[0].Name, size(kind.holders[0].Bytes)))
 		}
 	}
 	d.styled(style, strings.Join(parts, "  "))

@@ -12,10 +12,10 @@ func TestMemoryLineNamesTheLargestHolders(t *testing.T) {
 	d := &drawing{Screen: Screen{Width: 200}}
 	d.memory(snapshot.Memory{})
 	require.Empty(t, d.lines)
-	d.memory(snapshot.Memory{Limit: 500e6, Messages: 130e6, Streams: 1e3, PausedActors: 1,
-		Actors: []snapshot.Holder{{Name: "writer\x1b[2J", Bytes: 130e6}}, Services: []snapshot.Holder{{Name: "small", Bytes: 1e3}}})
+	d.memory(snapshot.Memory{Limit: 512 << 20, Messages: 130 << 20, Streams: 1e3, PausedActors: 1,
+		Actors: []snapshot.Holder{{Name: "writer\x1b[2J", Bytes: 130 << 20}}, Services: []snapshot.Holder{{Name: "small", Bytes: 1e3}}})
 	require.Len(t, d.lines, 1)
-	require.Regexp(t, `^memory 130.* of 500.*  paused actors 1  actor writer.* 130`, d.lines[0])
+	require.Regexp(t, `^memory 130 MiB of 512 MiB  paused actors 1  actor writer.* 130 MiB`, d.lines[0])
 	require.NotContains(t, d.lines[0], "\x1b")
 	require.NotContains(t, d.lines[0], "small")
 }

@@ -19,10 +19,8 @@ func scaled(v float64) (string, string) {
 	return fmt.Sprintf("%.1f", v), prefix
 }
 
-func size(v float64) string {
-	n, prefix := scaled(v)
-	return n + " " + prefix + "B"
-}
+// size writes an amount of memory in binary units, as the settings and the manual do.
+func size(bytes uint64) string { return humanize.IBytes(bytes) }
 
 func rate(v float64) string {
 	n, prefix := scaled(v)
