@@ -138,5 +138,5 @@ func TestInterruptEndsTheDemoInOrder(t *testing.T) {
 	assert.Equal(t, codeFailed, run(ctx, args, streams{strings.NewReader(""), out, &errOut}))
 	assert.Contains(t, errOut.String(), "interrupted")
 	assert.Contains(t, out.String(), ", 0 lost, 0 duplicated", "what had been sent arrived")
-	assert.Contains(t, out.String(), "\n1 cuts:", "the open one counts")
+	assert.Contains(t, out.String(), "\n1 cut:", "the open one counts")
 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"railyard/cmd/railyard/internal/units"
 	"railyard/internal/support/clock"
 	"railyard/internal/support/load"
 	"railyard/rail"
@@ -143,21 +144,22 @@ func (p *printer) summary(s Summary) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	out := p.screen.Out
-	fmt.Fprintf(out, "\n%d messages sent, %d delivered, %d lost, %d duplicated, %d reordered (%.0f/s)\n",
-		s.Sent, s.Delivered, s.Lost, s.Doubled, s.Reordered, s.MsgsPerS)
-	fmt.Fprintf(out, "%d puts: %d completed, %d canceled, %d revoked; %d corrupted, %d late writes (%.1f MB/s)\n",
-		s.Puts, s.Completed, s.Canceled, s.Revoked, s.Corrupted, s.LateWrites, s.PutMBps)
+	fmt.Fprintf(out, "\n%s sent, %d delivered, %d lost, %d duplicated, %d reordered (%.0f/s)\n",
+		units.Count(s.Sent, "message"), s.Delivered, s.Lost, s.Doubled, s.Reordered, s.MsgsPerS)
+	fmt.Fprintf(out, "%s: %d completed, %d canceled, %d revoked; %d corrupted, %s (%.1f MB/s)\n",
+		units.Count(s.Puts, "put"), s.Completed, s.Canceled, s.Revoked, s.Corrupted, units.Count(s.LateWrites, "late write"), s.PutMBps)
 	rejoin := "no rail rejoined"
 	if s.rejoins > 0 {
 		rejoin = fmt.Sprintf("slowest rejoin %.0f ms", s.MaxRejoinMs)
 	}
-	fmt.Fprintf(out, "%d cuts: longest stall %.0f ms (%.0f ms with all rails down); %s\n", s.Cuts, s.MaxGapMs, s.MaxGapAllMs, rejoin)
+	fmt.Fprintf(out, "%s: longest stall %.0f ms (%.0f ms with all rails down); %s\n",
+		units.Count(s.Cuts, "cut"), s.MaxGapMs, s.MaxGapAllMs, rejoin)
 	fmt.Fprintf(out, "with a rail left: slowest call %s, slowest put %s\n", stall(s.MaxCallGapMs), stall(s.MaxPutGapMs))
 	for _, note := range s.Notes {
 		fmt.Fprintln(out, " ", note)
 	}
 	if len(s.Broken) == 0 {
-		fmt.Fprintf(out, "all guarantees held; the application saw %d errors\n", s.EndpointErrors)
+		fmt.Fprintf(out, "all guarantees held; the application saw %s\n", units.Count(s.EndpointErrors, "error"))
 	}
 	for _, b := range s.Broken {
 		fmt.Fprintln(out, "BROKEN", b)

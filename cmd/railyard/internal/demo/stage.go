@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"railyard/cmd/railyard/internal/script"
+	"railyard/cmd/railyard/internal/units"
 	"railyard/internal/support/clock"
 	"railyard/rail/faultproxy"
 )
@@ -149,7 +150,7 @@ func (s *stage) heal(rails []int) {
 }
 
 func (s *stage) flap(ctx context.Context, rails []int, step script.Step) error {
-	s.strike(ctx, rails, step.Fault, fmt.Sprintf("flap %d times, every %v, by %v", step.Count, step.Time, step.Fault))
+	s.strike(ctx, rails, step.Fault, fmt.Sprintf("flap %s, every %v, by %v", units.Count(step.Count, "time"), step.Time, step.Fault))
 	var flaps sync.WaitGroup
 	for _, i := range rails {
 		flaps.Go(func() {

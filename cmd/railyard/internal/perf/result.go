@@ -130,10 +130,10 @@ func (r *Result) Text() string {
 		line("", "%.3f s per GB", r.CPUPerGB)
 	}
 	if r.Settings.Verify {
-		line("verified", "%d blocks, %d corrupted; %d lost, %d duplicated", r.Verified, r.Bad, r.Lost, r.Doubled)
+		line("verified", "%s, %d corrupted; %d lost, %d duplicated", units.Count(r.Verified, "block"), r.Bad, r.Lost, r.Doubled)
 	}
 	if len(r.Trouble) > 0 {
-		line("rails", "%d connections lost (details with --json)", r.Lives)
+		line("rails", "%s lost (details with --json)", units.Count(r.Lives, "connection"))
 	}
 	line("errors", "%d", r.Errors)
 	return b.String()

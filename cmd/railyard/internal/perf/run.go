@@ -13,6 +13,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
+	"railyard/cmd/railyard/internal/units"
 	"railyard/internal/support/hist"
 	"railyard/rail"
 )
@@ -301,8 +302,8 @@ func (b *bench) progress(opsPerS float64, left time.Duration) {
 	if b.o.Progress == nil {
 		return
 	}
-	b.o.Progress(fmt.Sprintf("%s: %.0f/s, %.1f MB/s, %d rails, %.1f s left", b.kind.name, opsPerS,
-		opsPerS*float64(b.o.Size)/1e6, b.railsUp(), max(left.Seconds(), 0)))
+	b.o.Progress(fmt.Sprintf("%s: %.0f/s, %.1f MB/s, %s, %.1f s left", b.kind.name, opsPerS,
+		opsPerS*float64(b.o.Size)/1e6, units.Count(b.railsUp(), "rail"), max(left.Seconds(), 0)))
 }
 
 // result adds the senders up.
@@ -406,9 +407,9 @@ func (b *bench) inspect(r *Result) error {
 func (r *Result) verdict() error {
 	switch {
 	case r.Errors > 0:
-		return fmt.Errorf("%w: %d operations failed, the first with: %s", ErrFailed, r.Errors, r.FirstErr)
+		return fmt.Errorf("%w: %s failed, the first with: %s", ErrFailed, units.Count(r.Errors, "operation"), r.FirstErr)
 	case r.Lost+r.Doubled > 0:
-		return fmt.Errorf("%w: %d put notifications lost, %d duplicated", ErrFailed, r.Lost, r.Doubled)
+		return fmt.Errorf("%w: %s lost, %d duplicated", ErrFailed, units.Count(r.Lost, "put notification"), r.Doubled)
 	case r.Bad > 0:
 		return fmt.Errorf("%w: %d of %d blocks corrupted", ErrFailed, r.Bad, r.Verified)
 	case r.Ops == 0:

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"railyard/cmd/railyard/internal/units"
 	"railyard/snapshot"
 )
 
@@ -37,7 +38,7 @@ func (c *checker) pool(ctx context.Context) (string, error) {
 	percent := inPlace * 100 / (uint64(c.Rounds) * half)
 	switch lost := c.restarts() - restarts; {
 	case lost > 0:
-		return "", fmt.Errorf("%d connections were lost while idle buffers were released", lost)
+		return "", fmt.Errorf("lost %s while idle buffers were released", units.Count(lost, "connection"))
 	case percent >= 50:
 		return fmt.Sprintf("%d buffers used once, %d %% without a copy", c.Rounds, percent), nil
 	case copied.Unsupported > 0:

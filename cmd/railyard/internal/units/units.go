@@ -75,3 +75,11 @@ func Millis(d time.Duration) float64 {
 
 // Mega gives n in millions, rounded to a tenth.
 func Mega(n float64) float64 { return math.Round(n/1e5) / 10 }
+
+// Count writes a number and a noun whose plural ends in s, as in "1 cut" and "2 cuts".
+func Count[N int | int64 | uint64](n N, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

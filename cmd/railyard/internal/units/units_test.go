@@ -39,3 +39,9 @@ func TestWriting(t *testing.T) {
 	assert.InDelta(t, 1.5, Millis(1534*time.Microsecond), 1e-9)
 	assert.InDelta(t, 1.2, Mega(1234567), 1e-9)
 }
+
+func TestCount(t *testing.T) {
+	for n, want := range []string{"0 late writes", "1 late write", "2 late writes"} {
+		assert.Equal(t, want, Count(n, "late write"))
+	}
+}
