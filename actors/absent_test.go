@@ -29,7 +29,7 @@ func serveAs(t *testing.T, n *actorstest.Node, name string, f func(actor.Context
 }
 
 func TestPeerThatHasGoneHoldsASenderOnce(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
+	testenv.SkipBelow(t, testenv.Merge)
 	for name, depart := range departures {
 		for rail := range 2 {
 			t.Run(fmt.Sprint(name, "/address ", rail), func(t *testing.T) {

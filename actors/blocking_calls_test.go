@@ -143,7 +143,7 @@ func requireNoContextError(t *testing.T, call string, err error) {
 }
 
 func TestEveryBlockingCallEndsWithItsNode(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
+	testenv.SkipBelow(t, testenv.Merge)
 	for absence, begin := range absences {
 		for _, calls := range []map[string]func(context.Context, *blockingSetup) error{callsToAPeer, otherBlockingCalls} {
 			for name, call := range calls {

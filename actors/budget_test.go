@@ -306,6 +306,7 @@ func jam(t *testing.T, from, to *actorstest.Node) {
 }
 
 func TestControlActorsStayReachable(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	both := func(_ int, c *actors.Config) { c.ControlActors = []string{"health/*"} }
 	for name, change := range map[string]func(int, *actors.Config){
 		"named by its host":   func(i int, c *actors.Config) { c.ControlActors = [][]string{nil, {"health/*"}}[i] },

@@ -14,6 +14,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 )
 
@@ -43,6 +44,7 @@ func (k *blackHoles) Dial(ctx context.Context, local, remote string) (rail.Conn,
 }
 
 func TestDeadPeersDelayNeitherAConnectionNorARedial(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	const dead = 1500
 	bubble.Test(t, func(t *testing.T) {
 		network := new(blackHoles)

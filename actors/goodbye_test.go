@@ -16,6 +16,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 	"railyard/supervision"
 )
@@ -156,6 +157,7 @@ func TestShutdownWaitsOnlyForTheEndOfAStreamThatWasWrittenAndClosed(t *testing.T
 }
 
 func TestShutdownFinishesABegunGetWhileItsReaderResponds(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for name, k := range map[string]struct {
 		trouble        func(*actorstest.Cluster)
 		limit, longest time.Duration

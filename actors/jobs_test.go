@@ -27,6 +27,7 @@ func distinct(size, sender, i int) []byte {
 }
 
 func TestJobsThatShutDownLoseNothing(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	const size = 32 << 10
 	for name, k := range map[string]struct {
 		jobs, records int
@@ -244,7 +245,7 @@ func testShutdownBesideStuckActor(t *testing.T, shutdownWait, want time.Duration
 
 // Each actor is idle until it gets its message, so none reports a stall.
 func TestSendsThatFillAWindowWithStuckActorsDelayNoFlushOrShutdown(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
+	testenv.SkipBelow(t, testenv.Merge)
 	for name, send := range map[string]func(from *actorstest.Node, to *actor.PID, size int) error{
 		"plain": func(from *actorstest.Node, to *actor.PID, size int) error {
 			from.System.Root.Send(to, make([]byte, size))

@@ -220,7 +220,7 @@ func TestShutdownEndsWhenTheCallerOfItsLastRequestGivesUp(t *testing.T) {
 
 // A DeadLetterResponse stands for the messages that are not pending work, such as gossip.
 func TestShutdownWaitsBrieflyForAConnectionThatOnlyHousekeepingNeeds(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
+	testenv.SkipBelow(t, testenv.Merge)
 	for name, tc := range map[string]struct {
 		peers                      int
 		silence, deadline, longest time.Duration

@@ -12,6 +12,7 @@ import (
 
 	"railyard/endpoint"
 	"railyard/internal/protoactor"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -102,6 +103,7 @@ func (l logLines) Write(b []byte) (int, error) {
 }
 
 func TestTheSystemsLoggerSaysWhyAPeerIsNotReached(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	other, gone := node(t, func(c *Config) { c.Secret = []byte("another secret for tests") }), node(t)
 	require.NoError(t, gone.Shutdown(testContext(t)))
 	lines := make(logLines, 8)

@@ -133,6 +133,7 @@ func heapInUse() uint64 {
 // Messages of 64 KiB, as fast as they go, to an actor that takes a millisecond for each: nothing is lost, memory stays
 // bounded at both ends, and another actor of that node is served meanwhile.
 func TestFloodOfLargeMessages(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	const size, limit, count, late = 64 << 10, 200 << 20, 512, 2 * time.Second
 	from, to := startChild(t, "127.0.0.1:0"), startChild(t, "127.0.0.1:0")
 	a := node(t)

@@ -113,6 +113,7 @@ func TestStreamOfAnySizes(t *testing.T) {
 
 // A reader that stalls stalls its stream alone, and takes nothing of the window for messages.
 func TestAStalledReaderStallsItsStreamAlone(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	overEach(t, func(t *testing.T, change ...func(*Config)) {
 		a, b := node(t, change...), node(t, append(change, narrow)...)
 		stalled, unread := openStream(t, a, b)
@@ -271,6 +272,7 @@ func testListenAndDialErrors(t *testing.T) {
 
 // What one end does is what the other one sees.
 func TestStreamEnds(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for name, c := range map[string]struct {
 		end         func(t *testing.T, near net.Conn, a testNode)
 		read, write error

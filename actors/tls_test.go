@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"railyard/internal/support/certs"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -70,6 +71,7 @@ func putTo(t testing.TB, from, to testNode) error {
 // Nodes with files of one authority are peers. When the files change, those that come after see the new ones, and what
 // is up stays up.
 func TestTLSFilesAreFollowed(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	old, fresh := newAuthority(t), newAuthority(t)
 	server, client := newTLSFolder(t), newTLSFolder(t)
 	server.issue(old)
@@ -89,6 +91,7 @@ func TestTLSFilesAreFollowed(t *testing.T) {
 
 // Files that do not go together are refused, and do not displace those that do.
 func TestTLSFilesThatAreBroken(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	a := newAuthority(t)
 	f := newTLSFolder(t)
 	_, err := TLSFiles(f.TLSPaths)

@@ -13,6 +13,7 @@ import (
 
 	"railyard/actors/internal/watch"
 	"railyard/internal/protoactor"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -179,6 +180,7 @@ func testTerminatedWhenTheNodeShutsDown(t *testing.T) {
 // A peer that is killed says no goodbye: silence has to tell. Watchers and futures learn of it
 // once.
 func TestTheEndOfAPeerThatIsKilled(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	c := startChild(t, "127.0.0.1:0")
 	a := node(t, func(c *Config) { c.OutageLimit = 1500 * time.Millisecond })
 	_, err := a.sys.Root.RequestFuture(c.at("echo"), text("x"), patience).Result()

@@ -21,6 +21,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/internal/support/leaks"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/snapshot"
 )
@@ -177,6 +178,7 @@ func stream(ctx context.Context, t *testing.T, to string, many int) (names []str
 }
 
 func TestAStreamBringsEachSnapshotOnce(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	l := newLooked(t, Config{})
 	names := stream(t.Context(), t, l.URL(), 3)
 	assert.Equal(t, []string{"look 1", "look 2", "look 3"}, names)

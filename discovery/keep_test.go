@@ -18,6 +18,7 @@ import (
 	"railyard/actors"
 	"railyard/discovery"
 	"railyard/internal/support/leaks"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 )
 
@@ -82,6 +83,7 @@ func TestAnyFinderMayKeepWhiteSpace(t *testing.T) {
 
 // A list with this node in it, one that is not there, and one that ends and comes back.
 func TestStatic(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	a, b, c := start(t, "127.0.0.1:0"), start(t, "127.0.0.1:0"), start(t, "127.0.0.1:0")
 	k := keep(t, a, discovery.Static(a.Address(), b.Address(), c.Address(), "127.0.0.1:1"))
 	knows(t, k, b, c)

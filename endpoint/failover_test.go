@@ -116,6 +116,7 @@ func withoutRecalls(c *Config) { c.DisableFeatures = []string{"recalls"} }
 // A rail stalls with chunks in flight. They are resent on another rail and then overwritten with newer data. When the stalled rail
 // delivers them after all, they must not land.
 func TestStalledRailCausesNoLateWrite(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Run("recall", func(t *testing.T) { stallAndRelease(t, func(*Config) {}) })
 	t.Run("failover", func(t *testing.T) { stallAndRelease(t, withoutRecalls) })
 }

@@ -19,7 +19,7 @@ import (
 
 // Clients that connect, send garbage and disconnect cost a running load little throughput, and leave no state behind.
 func TestHandshakeFloodBarelySlowsTraffic(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
+	testenv.SkipBelow(t, testenv.Merge)
 	strangers := sized(300, 10_000)
 	bd := newBed(t, rail.KindTCP, bedSpec{rails: 1, both: func(c *Config) { c.Secret, c.Health = callerSecret, patientHealth }})
 	region := bd.b.register(t, 1<<20, rma.RemoteWrite)

@@ -19,6 +19,7 @@ import (
 	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/session"
 	"railyard/internal/support/certs"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rail/railtest"
 	"railyard/rail/tcp"
@@ -222,6 +223,7 @@ func TestTLSDowngradeIsRefused(t *testing.T) {
 // The same relay also fails between two nodes for which TLS is optional, because the hello still shows the dialer's offer. Both ends log
 // the attempt, and the node's other TLS peers are unaffected.
 func TestTLSDowngradeIsLoggedAtBothEnds(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for name, c := range map[string]struct {
 		insists bool
 		words   string

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 )
 
@@ -93,6 +94,7 @@ func TestAFailoverIsKnownWhoeverTellsFirst(t *testing.T) {
 }
 
 func TestALogIsBounded(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	var l Log
 	for range 3 * keptEvents {
 		l.Take(rail.Event{Kind: rail.RailDown, Peer: "peer"})

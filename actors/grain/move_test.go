@@ -19,6 +19,7 @@ import (
 	"railyard/actors/grain"
 	"railyard/actors/internal/clusterpb"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 	"railyard/snapshot"
 )
 
@@ -80,6 +81,7 @@ func TestMoveDoesNotWaitForAnAwaitOfTheStart(t *testing.T) {
 }
 
 func TestLossOfTheQuorumEndsTheWaitForAwaits(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, leaving := range []bool{false, true} {
 		onFarm(t, receiving(endless), func(f *farm) {
 			_, err := f.ask(f.ownedBy(2, 1)[0], "kind", "where", time.Second)
@@ -179,6 +181,7 @@ func TestMovingGrainGetsThePostThatItsPollAwaits(t *testing.T) {
 }
 
 func TestLeaveGivesCleanUpItsTimeAfterAwaits(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for name, test := range map[string]struct {
 		receive       actor.ReceiveFunc
 		cleanUp, want time.Duration

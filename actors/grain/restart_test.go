@@ -20,6 +20,7 @@ import (
 	"railyard/actors/actorstest"
 	"railyard/actors/grain"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 )
 
 // roster is a provider whose members leave and return. Only the test's goroutine uses it.
@@ -48,6 +49,7 @@ func (r roster) publish() {
 
 // The provider may tell the others before a member shuts down, or only when its TTL has expired.
 func TestRollingRestartUnderGrainCalls(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, leaving := range []string{"removed first", "cluster shut down first", "removed later"} {
 		for _, work := range []time.Duration{10 * time.Millisecond, 400 * time.Millisecond} {
 			t.Run(fmt.Sprint(leaving, "/", work), func(t *testing.T) {

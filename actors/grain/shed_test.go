@@ -23,6 +23,7 @@ import (
 	"railyard/actors/membership"
 	"railyard/discovery"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -122,6 +123,7 @@ func TestAskReturnsARefusalAndKeepsThePID(t *testing.T) {
 }
 
 func TestSheddingUnderFaults(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for seed := range *shedSeeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {

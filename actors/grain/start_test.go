@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/actors/grain"
+	"railyard/internal/support/testenv"
 	"railyard/snapshot"
 )
 
@@ -101,6 +102,7 @@ func TestKindsWithDotsKeepTheirGrainsApart(t *testing.T) {
 }
 
 func TestClientForgetsGrainsWithinAMinute(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	onFarm(t, receiving(locator), func(f *farm) {
 		const count = 50
 		cached := func() (found int) {
@@ -155,6 +157,7 @@ func TestKeptGrainReturnsAfterAStopAMoveAndACrash(t *testing.T) {
 }
 
 func TestKeepWarnsOnceOfAGrainThatCannotStart(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	onFarm(t, receiving(locator), func(f *farm) {
 		ctx, cancel := context.WithTimeout(f.t.Context(), time.Minute)
 		defer cancel()

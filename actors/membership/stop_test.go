@@ -13,10 +13,12 @@ import (
 
 	"railyard/actors/actorstest"
 	"railyard/discovery"
+	"railyard/internal/support/testenv"
 )
 
 // The members' own traffic is not the application's, so a stop neither waits for it nor reports its loss.
 func TestStopIgnoresATroubledPeer(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	const stopped, troubled = 2, 1
 	troubles := map[string]func(*site){
 		"silent":  func(s *site) { s.Partition(troubled) },

@@ -12,11 +12,13 @@ import (
 	"railyard/actors/actorstest"
 	"railyard/discovery"
 	"railyard/discovery/memberlist"
+	"railyard/internal/support/testenv"
 )
 
 // Gossip loses its cable, and the rails do not. The keeper drops a peer only when that leaves, or stops responding over the
 // rails too.
 func TestKeeperKeepsAPeerThatOnlyGossipHasLost(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	nodes, cable := actorstest.New(t, 3), new(partition)
 	var lists []*memberlist.Finder
 	var seeds []string

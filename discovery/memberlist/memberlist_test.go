@@ -15,6 +15,7 @@ import (
 	"railyard/discovery"
 	"railyard/discovery/memberlist"
 	"railyard/internal/support/leaks"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 )
 
@@ -76,6 +77,7 @@ func (s *side) knows(t *testing.T, others ...*side) {
 
 // Three that know one of them know each other, and know of one that leaves.
 func TestMembersFindEachOther(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	a := begin(t)
 	b, c := begin(t, a.list.Bound()), begin(t, a.list.Bound())
 	a.knows(t, b, c)

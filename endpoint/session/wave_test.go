@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -31,6 +32,7 @@ func TestWaveIsReachedWhenEarlierOnesAreEmpty(t *testing.T) {
 
 // A flush may go on exactly when all messages before it have completed, in whatever order they do.
 func TestWavesAllowAnyOrderOfCompletion(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
 		var w waves

@@ -54,6 +54,7 @@ func inOrder(t *testing.T, text string, patterns []string) {
 }
 
 func TestStory(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	var out bytes.Buffer
 	require.NoError(t, run(t.Context(), &out), "%s", &out)
@@ -63,6 +64,7 @@ func TestStory(t *testing.T) {
 
 // TestInterrupted: Ctrl-C in the middle ends both nodes and every cable (TestMain looks for goroutines).
 func TestInterrupted(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	ctx, done := context.WithTimeout(t.Context(), 700*time.Millisecond)
 	defer done()
@@ -72,6 +74,7 @@ func TestInterrupted(t *testing.T) {
 }
 
 func TestCommand(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	program := testenv.Program(t)
 	ctx, done := context.WithTimeout(t.Context(), storyLimit+time.Minute)

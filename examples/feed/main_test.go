@@ -144,6 +144,7 @@ func (s site) client(work, every string) *process {
 }
 
 func TestAFrozenSubscriberSkipsQuotesAndDelaysNoOther(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	s := newSite(t)
 	hub, healthy, frozen := s.server(), s.client("0", "1s"), s.client("0", "1s")
 	hub.hasSubscribers(2)
@@ -179,6 +180,7 @@ func TestAClientSubscribesAgainAfterTheServerCrashes(t *testing.T) {
 
 // One client always lags. Just before each restart, another one leaves, crashes or freezes. Some servers take long in Config.Setup.
 func TestRestartsHarmNoHealthyClient(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	restarts, load := 3, time.Second
 	if os.Getenv("RAILYARD_FULL") == "1" {
 		restarts, load = 20, 5*time.Second

@@ -125,6 +125,7 @@ func TestSeveralRails(t *testing.T) {
 }
 
 func TestNobodyThere(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	s := startServer(t, "127.0.0.1:0")
 	require.NoError(t, s.cmd.Process.Kill())
 	for range s.lines { // until it is gone

@@ -12,6 +12,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 )
 
 // The nodes of a site.
@@ -55,6 +56,7 @@ func (s *site) ask(ctx context.Context, p prompt) error {
 }
 
 func TestAnswersStayRightWhileWorkersComeAndGo(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	onSite(t, func(t *testing.T, s *site) {
 		running, stop := context.WithCancel(t.Context())
 		var load sync.WaitGroup

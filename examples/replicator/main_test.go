@@ -121,6 +121,7 @@ func (s *site) spoil(i int) {
 }
 
 func TestCommands(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	testenv.ParallelUnlessRaced(t)
 	s := newSite(t)
 	require.Equal(t, control.Failed, s.result(0, 1, "handover").Outcome)

@@ -118,6 +118,7 @@ func issue(t *testing.T, ca *certs.Authority) *certs.Leaf {
 }
 
 func TestRenewedCertificateIsPresented(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	const reloaded = "reloaded the TLS certificate"
 	s := newServer(t)
 	ca := newAuthority(t, "ca")
@@ -164,6 +165,7 @@ func TestRenewedCertificateIsPresented(t *testing.T) {
 }
 
 func TestChangedClientAuthoritiesApply(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	s := newServer(t)
 	ca := newAuthority(t, "old")
 	next := newAuthority(t, "next")
@@ -188,6 +190,7 @@ func TestChangedClientAuthoritiesApply(t *testing.T) {
 }
 
 func TestNodeSurvivesHangupsFromStartToStop(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	s := newServer(t)
 	require.NoError(t, syscall.Mkfifo(s.path("settings"), 0o600))
 	s.launch("--config", s.path("settings"))

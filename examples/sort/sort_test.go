@@ -14,12 +14,14 @@ import (
 	"railyard/discovery"
 	"railyard/group"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 )
 
 const lateNode = 4
 
 // The program itself runs in test/compat, as a module outside the checkout. With few lines, most buckets are empty.
 func TestTheSortIsRightWhileWorkersComeAndGo(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for name, event := range map[string]func(*actorstest.Cluster, *group.Group){
 		"late":      func(c *actorstest.Cluster, _ *group.Group) { c.Restart(lateNode) },
 		"killed":    func(c *actorstest.Cluster, _ *group.Group) { c.Kill(2) },

@@ -25,6 +25,7 @@ import (
 
 	"railyard/actors"
 	"railyard/endpoint"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"
@@ -243,6 +244,7 @@ func ringsMapped(t *testing.T) int {
 }
 
 func TestKilledPeer(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	if os.Getenv(asWriter) != "" {
 		writeForever(t)
 		return

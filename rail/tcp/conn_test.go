@@ -139,6 +139,7 @@ func TestResetAfterGoodbye(t *testing.T) {
 
 // TestKeepAlive: the kernels ask each other while no process sends anything, as often as they are told.
 func TestKeepAlive(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	testenv.SkipIfEmulated(t, "TCP_INFO returns only four bytes")
 	t.Parallel()
 	_, c := rawPair(t, New(Config{}))

@@ -17,12 +17,14 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
 // TestCancels checks that a handler which has opted in learns of a cancel within a round trip, and of a lost caller with its session.
 // No other context ends, and nothing is left behind.
 func TestCancels(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	began, seed := time.Now(), *first
 	for ; seed < *first+*seeds || time.Since(began) < *duration/4; seed++ {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) { bubble.Test(t, func(t *testing.T) { runCancels(t, seed) }) })

@@ -17,6 +17,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 )
 
 const (
@@ -28,6 +29,7 @@ const (
 
 // TestAwaitCycles checks that jobs end although their Awaits wait for later messages to actors that have Awaits open.
 func TestAwaitCycles(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	began, seed := time.Now(), *first
 	for ; seed < *first+*seeds || time.Since(began) < *duration/4; seed++ {
 		hung := time.AfterFunc(2*time.Minute, func() { panic(fmt.Sprintf("VIOLATION: seed %d does not end", seed)) })

@@ -1,7 +1,7 @@
 // Command actorprop holds the property test of package actors: random programs at the public API, on package actorstest, in virtual time.
 //
-//	go test ./test/actorprop                        # 10 seeds
-//	go test ./test/actorprop -first 1 -seeds 2000   # or -for 30s
+//	go test -run . ./test/actorprop                        # 10 seeds
+//	go test -run . ./test/actorprop -first 1 -seeds 2000   # or -for 30s
 //	go run ./test/actorprop [NAME...]               # undoes one fix at a time, and expects the test to fail
 //
 // A seed fixes the program and its faults, but not the Go scheduler: repeat a failing seed with -count.

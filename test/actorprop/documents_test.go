@@ -14,12 +14,14 @@ import (
 
 	"railyard/actors"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 	"railyard/rail/railtest"
 	"railyard/rma"
 )
 
 // TestDocuments sends messages that take time to decode among small ones and calls, while rails fail and the server restarts.
 func TestDocuments(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for seed := *first; seed < *first+*seeds; seed++ {
 		hung := time.AfterFunc(2*time.Minute, func() { panic(fmt.Sprintf("VIOLATION: seed %d does not end", seed)) })
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) { bubble.Test(t, func(t *testing.T) { runDocuments(t, seed) }) })

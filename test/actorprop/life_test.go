@@ -19,11 +19,13 @@ import (
 	"railyard/internal/support/bubble"
 	"railyard/internal/support/errtext"
 	"railyard/internal/support/raced"
+	"railyard/internal/support/testenv"
 )
 
 // TestLives follows each incarnation of actors and routers that fail, stop and are replaced under the same name while they are called.
 // They live on node 1.
 func TestLives(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	began, seed := time.Now(), *first
 	for ; seed < *first+*seeds || time.Since(began) < *duration/4; seed++ {
 		hung := time.AfterFunc(2*time.Minute, func() { panic(fmt.Sprintf("VIOLATION: seed %d does not end", seed)) })

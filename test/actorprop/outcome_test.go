@@ -18,11 +18,13 @@ import (
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
 	"railyard/internal/support/errtext"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
 // TestOutcomes checks that each call ends with the right class, soon after its outcome is settled. Every call could wait for an hour.
 func TestOutcomes(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	began, seed := time.Now(), *first
 	for ; seed < *first+*seeds || time.Since(began) < *duration/4; seed++ {
 		hung := time.AfterFunc(2*time.Minute, func() { panic(fmt.Sprintf("VIOLATION: seed %d does not end", seed)) })

@@ -19,6 +19,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -38,6 +39,7 @@ const (
 )
 
 func TestPrograms(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	began, seed := time.Now(), *first
 	for ; seed < *first+*seeds || time.Since(began) < *duration; seed++ {
 		// Real time: a goroutine that spins keeps virtual time from passing.

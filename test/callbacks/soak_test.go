@@ -21,6 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/actors"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rail/faultproxy"
 	"railyard/supervision"
@@ -223,6 +224,7 @@ func (s *soak) pullCables(ctx context.Context) (pulls int) {
 
 // TestSoak runs a node whose subscribers, policy and serializer panic now and then, in a process of its own, under load and pulled cables.
 func TestSoak(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	if peer := os.Getenv(soakVariable); peer != "" {
 		runFaultyNode(t, peer)
 		return

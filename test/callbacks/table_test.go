@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -40,6 +41,7 @@ var columns = []column{
 const cellVariable = "RAILYARD_CALLBACK_CELL"
 
 func TestTable(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	manual := readManual(t)
 	for _, p := range places {
 		for i, c := range columns {

@@ -12,10 +12,12 @@ import (
 
 	"railyard/actors"
 	"railyard/internal/support/certs"
+	"railyard/internal/support/testenv"
 )
 
 // The table's network has no TLS, so this place has real sockets.
 func TestPanicInTLSRefusesTheConnection(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for name, hostDials := range map[string]bool{"dialer": true, "listener": false} {
 		t.Run(name, func(t *testing.T) {
 			authority, err := certs.New("test")

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/support/testenv"
 	"railyard/test/lab"
 )
 
@@ -19,6 +20,7 @@ func TestASeedMakesTheSameScript(t *testing.T) {
 }
 
 func TestScriptsRepairEveryFault(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	const length = 20 * time.Second
 	kinds, actionKinds := map[lab.Kind]int{}, map[actionKind]int{}
 	for round := range 1000 {

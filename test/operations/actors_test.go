@@ -19,6 +19,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/problems"
+	"railyard/internal/support/testenv"
 	"railyard/snapshot"
 )
 
@@ -83,6 +84,7 @@ func state(n *actorstest.Node) string {
 }
 
 func TestBacklogNamesItsActorAndSenders(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for name, opts := range map[string][]actor.PropsOption{
 		"default": nil, "batching": {actor.WithMailbox(actors.Mailbox())}, "bounded": {actor.WithMailbox(actor.Bounded(8))},
 	} {
@@ -170,6 +172,7 @@ func TestOnlyTheWorstActorsAreListed(t *testing.T) {
 }
 
 func TestEachLossIsNamed(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	type unregistered struct{}
 	for _, c := range []struct {
 		cause   snapshot.LossCause

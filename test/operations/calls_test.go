@@ -12,6 +12,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/support/testenv"
 	"railyard/snapshot"
 	"railyard/wire"
 )
@@ -74,6 +75,7 @@ var slowCalls = []slowCall{
 }
 
 func TestSlowCallIsBlamedOnItsCause(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, c := range slowCalls {
 		for kind, call := range callers {
 			for outcome, timeout := range map[string]time.Duration{"answered": time.Minute, "timed out": 2500 * time.Millisecond} {

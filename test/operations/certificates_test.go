@@ -20,6 +20,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/certs"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 )
 
@@ -51,6 +52,7 @@ func issue(t *testing.T, paths actors.TLSPaths) {
 func (p *pair) emptyKeyFile() { require.NoError(p.t, os.WriteFile(p.tlsPaths.Key, nil, 0o600)) }
 
 func TestCertificatesAreVisible(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	virtual(t, "", func(t *testing.T) {
 		x, export := newExporter(t)
 		paths, files := withTLSFiles(t)
@@ -81,6 +83,7 @@ func TestCertificatesAreVisible(t *testing.T) {
 
 // The nodes use TCP on loopback, because the in-memory rails have no TLS.
 func TestRejectedCertificateIsLoggedOnce(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	trusted, err := certs.New("trusted")
 	require.NoError(t, err)
 	other, err := certs.New("other")

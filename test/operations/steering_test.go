@@ -56,6 +56,7 @@ func (v variant) requireNoFailover(p *pair) {
 }
 
 func TestStandbyTakesOverAndHandsBack(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	variants(t, func(t *testing.T, v variant) {
 		p := v.pair(t, 3, func(c *actors.Config) { c.Rails[0].Role = rail.Standby })
 		stop := p.load()
@@ -118,6 +119,7 @@ func TestConnectFailsIfOnlyContactWorks(t *testing.T) {
 }
 
 func TestDrainUnplugReplugUndrain(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	variants(t, func(t *testing.T, v variant) {
 		p := v.pair(t, 2, func(c *actors.Config) {
 			c.Rails[0].Connections = 2
@@ -149,6 +151,7 @@ func TestDrainUnplugReplugUndrain(t *testing.T) {
 }
 
 func TestDrainOfTheLastPathNeedsForce(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	variants(t, func(t *testing.T, v variant) {
 		p := v.pair(t, 2, func(*actors.Config) {})
 		node, nic := p.Node(v.node), p.Address(v.node, 0)
@@ -227,6 +230,7 @@ func TestFailureAfterUndrainIsReported(t *testing.T) {
 }
 
 func TestConnectionsCountAsOnePath(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	variants(t, func(t *testing.T, v variant) {
 		p := v.pair(t, 2, func(c *actors.Config) { c.Rails[1].Connections = 4 })
 		p.load()

@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 // made plays worlds without playing them: those that fail, do so by their seed.
@@ -121,6 +123,7 @@ func TestTheTableHasEveryCounter(t *testing.T) {
 }
 
 func TestRunSaysWhatCameOfIt(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	var out, errOut bytes.Buffer
 	require.Equal(t, codeHeld, run([]string{"--seeds", "2", "--from", "5", "--faults", "1"}, &out, &errOut))
 	assert.Contains(t, out.String(), "2 worlds held")

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 var update = flag.Bool("update", false, "write testdata/hashes.txt anew")
@@ -23,6 +25,7 @@ const (
 // TestHashes compares the traces of some worlds with those that are committed: event by event they are the same in every
 // build and on any number of processors.
 func TestHashes(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	var text strings.Builder
 	text.WriteString("# seed, profile, hash of every event. Written by: go test ./test/sim -run '^TestHashes$' -update\n")

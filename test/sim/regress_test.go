@@ -7,11 +7,14 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 // TestRegressions plays the worlds in which somebody has found something. After a change of the code a seed means another
 // world; they cost little and are kept.
 func TestRegressions(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	files, err := filepath.Glob("testdata/regressions/*")
 	require.NoError(t, err)

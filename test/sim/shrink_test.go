@@ -100,6 +100,7 @@ func TestAFailureShrinksToWhatItNeeds(t *testing.T) {
 }
 
 func TestAFailureThatNeedsNoFaultSaysSo(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	bug := func(w *World) { w.After(5*time.Millisecond, "planted", func() { w.violate("planted") }) }
 	f := planted12(t, bug)
@@ -121,6 +122,7 @@ func planted12(t *testing.T, prepare func(*World)) *found {
 }
 
 func TestAnotherFailureIsNoSmallerOne(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	// Without its faults this world breaks in another way.
 	bug := func(w *World) {

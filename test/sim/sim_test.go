@@ -69,6 +69,7 @@ func TestSeeds(t *testing.T) {
 
 // TestSameSeedSameWorld: a seed replays its world event by event, and another seed is another world.
 func TestSameSeedSameWorld(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	traces := make(map[uint64]uint64)
 	for seed := uint64(1); seed <= 6; seed++ {

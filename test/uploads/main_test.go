@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/support/testenv"
 	"railyard/test/internal/nodeproc"
 )
 
@@ -14,5 +15,6 @@ func TestMain(m *testing.M) {
 }
 
 func TestNotifiedAndCommittedUploadsSurviveRestarts(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	require.NoError(t, run(t.Context(), t.Output(), 5, nil))
 }

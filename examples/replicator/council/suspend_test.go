@@ -15,9 +15,11 @@ import (
 
 	"railyard/examples/replicator/internal/diskwatch"
 	"railyard/examples/replicator/replica"
+	"railyard/internal/support/testenv"
 )
 
 func TestLeaderWithAHungDiskIsReplacedOnceSuspended(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	voters, members := three(t)
 	at, old := leader(t, voters)
 	disk := &old.council.seat.Load().store.mu

@@ -137,6 +137,7 @@ func TestPrimaryWithAFailedDiskStepsAsideAndRejoins(t *testing.T) {
 }
 
 func TestBadSectorIsRepaired(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	c, p := faultyVolume(t)
 	repaired := func() bool { return p.logs.FilterMessageSnippet("were repaired").Len() > 0 }
 	c.awaitImage(p, []byte{1})
@@ -228,6 +229,7 @@ func testResyncFromASecondDamagedCopyKeepsTheGoodBlock(t *testing.T) {
 }
 
 func TestVerifyEndsWithItsContext(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel() // in real time, like faultyVolume
 	c := newCluster(t)
 	for _, h := range c.hosts[:3] {

@@ -66,7 +66,7 @@ func failSlowly(t *testing.T, atPrimary bool, operation string, delay time.Durat
 }
 
 func TestRepairThatDoesNotHoldIsAFailedDisk(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
+	testenv.SkipBelow(t, testenv.Merge)
 	virtually(t, func(t *testing.T) {
 		c, p, _, _ := newVolume(t)
 		looks := int64(0)

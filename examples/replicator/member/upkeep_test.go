@@ -91,6 +91,7 @@ func everyExtent() (offsets []int64) {
 }
 
 func TestSectorsThatHealAreReadOnceAndAreNoFailure(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	g, p, _, _ := filledVolume(t)
 	m := p.spoil(true, everyExtent()...)
 	g.read(0, volumeSize)
@@ -105,6 +106,7 @@ func TestSectorsThatHealAreReadOnceAndAreNoFailure(t *testing.T) {
 }
 
 func TestSectorsThatHealAreNoFailureInUpkeep(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	g, p, a, b := filledVolume(t)
 	media := []*medium{p.spoil(true, everyExtent()[:32]...), a.spoil(true, everyExtent()[32:]...)}
 	result, err := p.Compare(g.ctx, nil)
@@ -122,7 +124,7 @@ func TestSectorsThatHealAreNoFailureInUpkeep(t *testing.T) {
 }
 
 func TestDeadSectorsAreServedFromTheOnlyOtherCopy(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
+	testenv.SkipBelow(t, testenv.Merge)
 	g, p, _, b := filledVolume(t)
 	b.wipe()
 	p.spoil(false, everyExtent()...)
@@ -138,6 +140,7 @@ func TestDeadSectorsAreServedFromTheOnlyOtherCopy(t *testing.T) {
 
 // A failed read says nothing about the other blocks in it. They are read again if no other member has them.
 func TestNeighborOfABadSectorIsTheLastCopy(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	g, p, a, b := filledVolume(t)
 	p.spoil(true, 0)
 	a.spoil(false, store.Block)
@@ -146,7 +149,7 @@ func TestNeighborOfABadSectorIsTheLastCopy(t *testing.T) {
 }
 
 func TestWriteWaitsForFewReadsOfAVerification(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	for _, atPrimary := range []bool{false, true} {
 		t.Run(fmt.Sprint("at the primary: ", atPrimary), func(t *testing.T) {
@@ -202,6 +205,7 @@ func TestVerificationFillsALongPath(t *testing.T) {
 }
 
 func TestVerificationRepairsAnExtentThatAWriteHasOvertaken(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	g, p, a, b := filledVolume(t)
 	a.rot((volumeSize - store.Extent) / store.Block)
 	releases := []func(){a.fail("read", nil), b.fail("read", nil)}
@@ -227,6 +231,7 @@ func TestVerificationRepairsAnExtentThatAWriteHasOvertaken(t *testing.T) {
 }
 
 func TestTrimReachesEveryImage(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	g, _, a, _ := filledVolume(t)
 	a.stop()
 	from, to := store.Block+100, volumeSize-store.Extent-100
@@ -246,6 +251,7 @@ func TestTrimReachesEveryImage(t *testing.T) {
 
 // v0.7.0 leaves such blocks behind if it opens the copies after a crash in a trim.
 func TestTrimmedBlockThatIsBadInEveryCopyIsRepaired(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	g, p, _, _ := filledVolume(t)
 	trimmed := nbd.Range{Offset: store.Block, Length: 3 * store.Extent}
 	g.do(func(d nbd.Device) error { return d.Trim(g.ctx, trimmed) })

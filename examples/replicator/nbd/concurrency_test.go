@@ -14,6 +14,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 func serveHolding(t *testing.T, cfg Config, e Export) (*scripted, *Server, dialer) {
@@ -278,6 +280,7 @@ func testStopIsNotPatientForEver(t *testing.T) {
 
 // TestClientThatDoesNotRead holds up nobody but itself, and is no obstacle to a stop.
 func TestClientThatDoesNotRead(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	cfg := Config{Grace: 20 * time.Millisecond, Exports: []Export{{Device: NewMemory(testSize)}}}
 	dial, stop := servingSocket(t, cfg)
 	deaf := connected(t, dial, false)

@@ -17,6 +17,7 @@ import (
 )
 
 func TestExclusiveWriter(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t, func(c *Config) { c.Exclusive = true })
 	p := x.primary(3)
@@ -71,6 +72,7 @@ func TestExclusiveWriter(t *testing.T) {
 
 // The newcomer's wait outlasts the proof that the holder is alive, and a change of primary.
 func TestNewcomerWaitsForAnIdleHolder(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t, func(c *Config) { c.Exclusive = true })
 	p := x.primary(3)
@@ -98,7 +100,7 @@ func TestNewcomerWaitsForAnIdleHolder(t *testing.T) {
 
 // TestEvictedClientStaysConnected: were it disconnected, it would reconnect and overwrite the repair.
 func TestEvictedClientStaysConnected(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
+	testenv.SkipBelow(t, testenv.Merge)
 	testenv.ParallelUnlessRaced(t)
 	for name, option := range map[string]func(*Config){"default": func(*Config) {}, "multi-conn": func(c *Config) { c.MultiConn = true }} {
 		t.Run(name, func(t *testing.T) {
@@ -136,7 +138,7 @@ func (x *trio) metrics(i int) string {
 }
 
 func TestMissingCopyAndFailedDiskShowInMetrics(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
+	testenv.SkipBelow(t, testenv.Merge)
 	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t)
 	p := x.primary(3)

@@ -26,7 +26,7 @@ func (x *trio) refused(i int) error {
 }
 
 func TestPeersWithoutBracketsCreateNoVolume(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
+	testenv.SkipBelow(t, testenv.Merge)
 	testenv.ParallelUnlessRaced(t)
 	x := configureTrio(t)
 	right := [][]string{x.configs[0].Peers, x.configs[1].Peers}
@@ -59,7 +59,7 @@ func TestPeersWithoutBracketsCreateNoVolume(t *testing.T) {
 }
 
 func TestPeerWithTwoNICs(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
+	testenv.SkipBelow(t, testenv.Merge)
 	testenv.ParallelUnlessRaced(t)
 	x := configureTrio(t)
 	for i := range 2 {
@@ -95,6 +95,7 @@ func TestDataInTheHomeDirectory(t *testing.T) {
 }
 
 func TestUnreadableAddressCacheIsKept(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t)
 	x.primary(3)

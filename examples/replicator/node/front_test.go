@@ -40,7 +40,7 @@ func (x *trio) connect(i int) *client.Client {
 }
 
 func TestConnectionAndFenceOutliveThePrimary(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
+	testenv.SkipBelow(t, testenv.Merge)
 	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t)
 	p := x.primary(3)
@@ -65,6 +65,7 @@ func TestConnectionAndFenceOutliveThePrimary(t *testing.T) {
 }
 
 func TestWritesBeforeADisconnectAreAnswered(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t)
 	p := x.primary(3)
@@ -90,7 +91,7 @@ func TestWritesBeforeADisconnectAreAnswered(t *testing.T) {
 }
 
 func TestStoppingNodeAnswersWithTheShutdownError(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
+	testenv.SkipBelow(t, testenv.Merge)
 	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t)
 	p := x.primary(3)
@@ -166,6 +167,7 @@ func TestDataDirectory(t *testing.T) {
 }
 
 func TestRemovedNodeDisconnectsItsClients(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t)
 	p := x.primary(3)

@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 func TestSilentHost(t *testing.T) {
@@ -34,6 +36,7 @@ func TestSilentHost(t *testing.T) {
 }
 
 func TestKernelShowsWhetherAClientIsAlive(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for network, address := range map[string]string{"tcp": "127.0.0.1:0", "unix": filepath.Join(t.TempDir(), "s")} {
 		l, err := net.Listen(network, address)
 		require.NoError(t, err)
@@ -68,6 +71,7 @@ func clog(t *testing.T, c net.Conn) {
 }
 
 func TestDelivered(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer l.Close()

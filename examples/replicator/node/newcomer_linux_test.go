@@ -112,7 +112,7 @@ func TestNewcomerThatHasLeftWritesNothing(t *testing.T) {
 }
 
 func TestMigrationAtADeepQueue(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
+	testenv.SkipBelow(t, testenv.Merge)
 	testenv.ParallelUnlessRaced(t)
 	x := newExclusiveTrio(t)
 	for node := range 2 {

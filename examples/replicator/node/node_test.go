@@ -147,6 +147,7 @@ func random(seed uint64, n int) []byte {
 // TestVolume: clients at every node; the primary ends, and is filled anew when it is back with an empty disk. In the end the copies are
 // equal.
 func TestVolume(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	testenv.ParallelUnlessRaced(t)
 	x := newTrio(t)
 	x.primary(3)

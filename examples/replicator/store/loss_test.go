@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 // killed returns a copy of a running store's directory, as a killed process would leave it.
@@ -34,6 +36,7 @@ func patch(t *testing.T, path string, offset int64, data []byte) {
 }
 
 func TestLossIsReportedAndRemembered(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, c := range []struct {
 		file, how string
 		salvage   bool

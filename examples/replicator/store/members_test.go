@@ -45,6 +45,7 @@ func (c *cluster) play(failures int) string {
 // whenever: each acknowledged write is there afterwards, and each block of 4 KiB is as one write left it. RAILYARD_FULL=1 makes it a
 // thousand crashes.
 func TestMembersLosePower(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	crashes := 20
 	if os.Getenv("RAILYARD_FULL") != "" {
 		crashes = 1000
@@ -67,7 +68,7 @@ func TestMembersLosePower(t *testing.T) {
 
 // TestMembersLosePowerIsNoticed: at level B, which does not wait for disks, the same test finds acknowledged writes that are lost.
 func TestMembersLosePowerIsNoticed(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
+	testenv.SkipBelow(t, testenv.Merge)
 	wrong := ""
 	for seed := uint64(1); seed < 50 && wrong == ""; seed++ {
 		c := newCluster(seed, replica.LevelB)

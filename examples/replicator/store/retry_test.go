@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/examples/replicator/internal/diskwatch"
+	"railyard/internal/support/testenv"
 )
 
 func (d *testDisk) setFault(fault func(name, what string) error) {
@@ -24,6 +25,7 @@ func (d *testDisk) setFault(fault func(name, what string) error) {
 
 // A failed sync discards the pages that it should have written, as in Linux. A power loss then shows what was not written again.
 func TestWritesResumeWhenTheDiskIsBack(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, at := range []string{"log write", "log sync", "image write", "image sync", "index write", "index sync"} {
 		t.Run(at, func(t *testing.T) {
 			t.Parallel()

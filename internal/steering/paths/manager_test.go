@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 // host has a NIC e0, e1, … for each address with a prefix length. A label may follow after "=".
@@ -249,6 +251,7 @@ func TestSharedNICsAreCounted(t *testing.T) {
 
 // Any set of pairs may fail. One that works is in use within 2 s, rails stop moving, and repair restores the first state.
 func TestRandomFailures(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for seed := range uint64(30) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		var hosts [2]string

@@ -10,11 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/internal/support/clock"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
 // TestADeathIsNoFault has puts fail as they do when the other node dies.
 func TestADeathIsNoFault(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	w := newWorld(t, func(c *Config) { c.Mortal, c.RevokeShare = true, 0 })
 	sum, notes := w.run(time.Second, func() { w.air[0].fail.Store(3) })
 	assert.EqualValues(t, 3, sum.Unknown)

@@ -213,6 +213,7 @@ func (w *world) atRest() bool {
 }
 
 func TestLoadRunsCleanOnACleanWorld(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	w := newWorld(t, func(c *Config) { c.Filler = true })
 	sum, notes := w.run(2*time.Second, nil)
 	assert.Empty(t, sum.Broken(), "%+v", sum)

@@ -6,9 +6,12 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 func TestSeedsPassAndReachEveryCase(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	total := make(tally)
 	for seed := range uint64(8) {
 		require.Nil(t, newWorld(seed+1, total).play(), "seed %d", seed+1)
@@ -23,6 +26,7 @@ func TestSeedsPassAndReachEveryCase(t *testing.T) {
 }
 
 func TestSeedReplaysTheSameRun(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	trace := func(seed uint64) []byte {
 		w, hash := newWorld(seed, make(tally)), sha256.New()
 		w.trace = hash

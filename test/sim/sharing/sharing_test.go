@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 func requireSeed(t *testing.T, seed uint64) {
@@ -15,6 +17,7 @@ func requireSeed(t *testing.T, seed uint64) {
 
 // In some orders of the goroutines, two lanes take the first sample of their delay behind a stream's messages.
 func TestAnInflatedDelayIsMeasuredAgain(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for range 10 {
 		requireSeed(t, 550196)
 	}

@@ -26,6 +26,7 @@ func TestWorldsPassAndReachEveryCase(t *testing.T) {
 }
 
 func TestASeedReproducesItsRun(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for seed := range uint64(len(profiles)) {
 		var first, second bytes.Buffer
 		newWorld(seed, nil, &first).run()

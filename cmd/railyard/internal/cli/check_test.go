@@ -15,10 +15,12 @@ import (
 	"railyard/cmd/railyard/internal/check"
 	"railyard/endpoint"
 	"railyard/internal/bridge/verbsapi"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 )
 
 func TestCheckExitsByRedundancy(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	system := actor.NewActorSystem()
 	defer system.Shutdown()
 	node, err := actors.Start(system, actors.Config{Rails: []rail.Binding{rail.TCP("localhost:0"), rail.TCP("localhost:0")}, Secret: []byte("a key")})

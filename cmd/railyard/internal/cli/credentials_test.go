@@ -10,9 +10,11 @@ import (
 
 	"railyard/cmd/railyard/internal/perf"
 	"railyard/internal/support/certs"
+	"railyard/internal/support/testenv"
 )
 
 func TestPerfWithSecretAndTLS(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	authority, err := certs.New("a test")
 	require.NoError(t, err)
 	leaf, err := authority.Issue(certs.Request{Names: []string{"127.0.0.1"}})

@@ -32,6 +32,7 @@ func lines(t *testing.T, out string) (cuts []map[string]any, summary map[string]
 
 // The whole: two processes, a load, each kind of cut, and every promise kept.
 func TestFailoverKeepsEveryPromise(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	path := writeScript(t, `
 wait 1s
@@ -128,6 +129,7 @@ func (w *trigger) Write(b []byte) (int, error) {
 }
 
 func TestInterruptEndsTheDemoInOrder(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	path := writeScript(t, "wait 1s\ncut 0 reset\nwait 5m")
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

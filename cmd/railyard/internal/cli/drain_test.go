@@ -16,9 +16,11 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/support/testenv"
 )
 
 func TestDrainThroughTheAdminPage(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	const token = "0123456789abcdef"
 	level := zap.NewAtomicLevel()
 	c := actorstest.New(t, 2, actorstest.Configure(func(_ int, c *actors.Config) {

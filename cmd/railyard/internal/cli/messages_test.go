@@ -76,6 +76,7 @@ func TestAdminCommandsAtARailNameTheRightPort(t *testing.T) {
 }
 
 func TestTopIntoAFileKeepsCausesAndTellsPeersApart(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	long := strings.Repeat("a long cause, ", 20)
 	state := snapshot.Node{Failovers: []snapshot.Failover{{Peer: "b:2", Cause: long + "of a failover"}}}
 	for _, peer := range []string{"b:1", "b:2"} {

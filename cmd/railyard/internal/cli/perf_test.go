@@ -10,9 +10,12 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 func TestPerfStartsItsOwnTarget(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	for _, line := range []string{
 		"perf put-bw --rails 2 --size 64KiB --time 500ms --verify --window 8 --senders 2 --json",
@@ -36,6 +39,7 @@ func TestPerfStartsItsOwnTarget(t *testing.T) {
 }
 
 func TestPerfForPeople(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	code, out, errOut := tool(t.Context(), "perf", "put-lat", "--time", "300ms")
 	require.Equal(t, codeWell, code, errOut)
@@ -46,6 +50,7 @@ func TestPerfForPeople(t *testing.T) {
 }
 
 func TestPerfOnTwoHosts(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -67,6 +72,7 @@ func TestPerfOnTwoHosts(t *testing.T) {
 }
 
 func TestPerfInterrupted(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()

@@ -17,6 +17,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 // running is the tool as a process of its own, with a second process.
@@ -96,6 +98,7 @@ func (r *running) childGone(t *testing.T) {
 }
 
 func TestSignalEndsBothProcesses(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	r := startTool(t)
 	require.NoError(t, r.command.Process.Signal(syscall.SIGTERM))
@@ -107,6 +110,7 @@ func TestSignalEndsBothProcesses(t *testing.T) {
 }
 
 func TestSecondSignalEndsAtOnce(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	if signal.Ignored(os.Interrupt) { // as in a shell's background job; the tool inherits that, unless this process has a handler
 		signal.Notify(make(chan os.Signal, 1), os.Interrupt)
@@ -134,6 +138,7 @@ func TestSecondSignalEndsAtOnce(t *testing.T) {
 }
 
 func TestSecondProcessDiesWithItsParent(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	r := startTool(t)
 	require.NoError(t, r.command.Process.Kill())

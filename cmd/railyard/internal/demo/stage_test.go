@@ -16,6 +16,7 @@ import (
 
 	"railyard/cmd/railyard/internal/script"
 	"railyard/internal/support/clock"
+	"railyard/internal/support/testenv"
 	"railyard/rail/faultproxy"
 )
 
@@ -126,6 +127,7 @@ func (s *scene) play(t *testing.T, text string) error {
 }
 
 func TestStagePlaysEveryCommand(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	s := newScene(t, 3)
 	err := s.play(t, `
 at 50ms cut 0 reset

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"railyard/internal/support/errtext"
+	"railyard/internal/support/testenv"
 )
 
 var (
@@ -75,6 +76,7 @@ func (e *entry) logs(lines *observer.ObservedLogs, fields ...string) {
 }
 
 func TestMistakes(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	var entries []*entry
 	var running sync.WaitGroup
 	start := func(title string, run func(*testing.T, *entry)) {

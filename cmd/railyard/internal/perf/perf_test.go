@@ -22,6 +22,7 @@ import (
 	"railyard/internal/support/hist"
 	"railyard/internal/support/leaks"
 	"railyard/internal/support/ports"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 )
 
@@ -103,6 +104,7 @@ func target(t *testing.T, o ServeOptions) (address string, stop func() error) {
 }
 
 func TestEveryTestMeasuresAndVerifies(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	address, _ := target(t, ServeOptions{})
 	for _, k := range kinds {
 		t.Run(k.name, func(t *testing.T) {
@@ -140,6 +142,7 @@ func TestEveryTestMeasuresAndVerifies(t *testing.T) {
 }
 
 func TestTargetThatLeavesIsAnErrorAndNoHang(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, name := range []string{"put-bw", "msg-rate", "msg-lat"} {
 		t.Run(name, func(t *testing.T) {
 			address, stop := target(t, ServeOptions{})
@@ -160,6 +163,7 @@ func TestTargetThatLeavesIsAnErrorAndNoHang(t *testing.T) {
 }
 
 func TestNobodyThereIsSaid(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	o := good()
 	o.To, o.Local = "127.0.0.1:1", []string{"127.0.0.1"}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
@@ -170,6 +174,7 @@ func TestNobodyThereIsSaid(t *testing.T) {
 }
 
 func TestTimelineHasRunningTotals(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	free, err := ports.Free(2)
 	require.NoError(t, err)
 	path := filepath.Join(t.TempDir(), "timeline")

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/internal/support/leaks"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/snapshot"
 )
@@ -222,6 +223,7 @@ type discard struct{}
 func (discard) Write(b []byte) (int, error) { return len(b), nil }
 
 func TestRunEndsWithItsContext(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	_, after := twoLooks()
 	text, err := json.Marshal(after)
 	require.NoError(t, err)
@@ -238,6 +240,7 @@ func TestRunEndsWithItsContext(t *testing.T) {
 }
 
 func TestOncePrintsRates(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	before, after := twoLooks()
 	looks := 0
 	n, err := At(serve(t, func(w http.ResponseWriter, _ *http.Request) {
