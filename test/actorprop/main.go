@@ -24,8 +24,8 @@ var mutants = []mutant{
 	{"epoch-fails-next", "actors/internal/request/remote.go", "l.carrier.Session() == s }",
 		"(l.carrier.Session() == s || «on» && l.carrier.Session() == nil) }"},
 	{"aliases-unordered", "internal/flow/outbound/lobby.go", "!l.holds(now, o, m.Target.S)",
-		"!«on» && «old» || «on» && len(r.backlog.messages) == 0"},
-	{"shutdown-drops", "endpoint/manager_shutdown.go", "until := d.backlogsPendingUntil(l, e)", "«old»\nif «on» { until = 0 }"},
+		"!«on» && «old» || «on» && len(r.waitlist.messages) == 0"},
+	{"shutdown-drops", "endpoint/manager_shutdown.go", "until := d.waitlistsPendingUntil(l, e)", "«old»\nif «on» { until = 0 }"},
 	{"held-unreported", "endpoint/session/outcome.go", "report(&m, true)", skipped},
 	{"router-survives-stop", "actors/internal/flow/recipient.go", "case stop:", "case stop && !«on»:"},
 	{"cycle-unbroken", "endpoint/route.go", "cyclePolicy{limit, awaited}", "map[bool]cyclePolicy{false: «old»}[«on»]"},
@@ -92,7 +92,7 @@ func findViolation(test string, mutant int) (string, error) {
 	var out []byte
 	first := 1
 	for _, last := range []int{5, 20, 80, 300} {
-		cmd := exec.Command(test, "-test.failfast", "-test.timeout=10m", "-test.skip=^TestMutantsMatchTheSource$",
+		cmd := exec.Command(test, "-test.failfast", "-test.timeout=10m", "-test.run=.", "-test.skip=^TestMutantsMatchTheSource$",
 			"-first", strconv.Itoa(first), "-seeds", strconv.Itoa(last-first+1))
 		cmd.Env = mutation.Environment(mutant)
 		out, _ = cmd.CombinedOutput()

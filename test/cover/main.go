@@ -108,7 +108,7 @@ func (m *measurement) tests() (profile, error) {
 		}
 	}
 	args := append([]string{"test", "-count=1", "-coverpkg=" + strings.Join(list, ","), "-coverprofile=" + name}, tests...)
-	if err := m.command(nil, "go", args...); err != nil {
+	if err := m.command([]string{"RAILYARD_TIER=merge"}, "go", args...); err != nil {
 		return nil, fmt.Errorf("the tests did not pass: %w", err)
 	}
 	return readProfile(name)
