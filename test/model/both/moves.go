@@ -1,4 +1,4 @@
-package main
+package both
 
 import "railyard/test/model/explore"
 

@@ -1,4 +1,4 @@
-package main
+package both
 
 import "railyard/test/model/explore"
 
@@ -64,7 +64,8 @@ type world struct {
 	rejoin   bool // may lane 1 come back
 }
 
-var design = explore.Design{
+// Design has the model's settings and mutations.
+var Design = explore.Design{
 	Settings: []string{"both lanes may come back", "lane 0 alone may come back"},
 	Mutations: []explore.Mutation{
 		{Name: "retired-does-not-fence"}, {Name: "crossing-counts-as-answered", In: 1}, {Name: "retired-sent-once", In: 1},

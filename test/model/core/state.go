@@ -1,4 +1,4 @@
-package main
+package core
 
 import "railyard/test/model/explore"
 
@@ -131,7 +131,8 @@ type world struct {
 	puts, messages, cancel, revoke bool
 }
 
-var design = explore.Design{
+// Design has the model's settings and mutations.
+var Design = explore.Design{
 	Settings: []string{"a put and cancel", "a put and revoke", "messages", "a put, cancel and revoke"},
 	Mutations: []explore.Mutation{
 		{Name: "answer-without-fence"}, {Name: "reroute-before-retire"}, {Name: "reroute-from-last-ack", In: 2},

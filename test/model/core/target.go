@@ -1,4 +1,4 @@
-package main
+package core
 
 import "railyard/test/model/explore"
 

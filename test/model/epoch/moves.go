@@ -1,4 +1,4 @@
-package main
+package epoch
 
 import "railyard/test/model/explore"
 

@@ -1,4 +1,4 @@
-package main
+package epoch
 
 // read is a node reading one frame.
 func (w *world) read(s *state, p, i int) bool {

@@ -1,4 +1,4 @@
-package main
+package epoch
 
 import "railyard/test/model/explore"
 
@@ -212,7 +212,8 @@ var worlds = []world{
 	{opens: [2]bool{true, false}, sends: [2]bool{true, false}, trouble: 2, generations: 2, secretless: true, goodbye: true},
 }
 
-var design = explore.Design{
+// Design has the model's settings and mutations.
+var Design = explore.Design{
 	Settings: []string{
 		"both nodes opening", "one node opening", "both nodes opening, and goodbyes", "one node opening, without a secret",
 	},

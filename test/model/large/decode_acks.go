@@ -1,4 +1,4 @@
-package main
+package large
 
 import "railyard/test/model/explore"
 

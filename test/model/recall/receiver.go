@@ -1,4 +1,4 @@
-package main
+package recall
 
 // read takes the next step of a lane's reader.
 func (m *moves) read(l uint8) {

@@ -1,4 +1,4 @@
-package main
+package recall
 
 // send begins a chunk on a lane.
 func (m *moves) send(l uint8) {

@@ -1,4 +1,4 @@
-package main
+package recall
 
 import "railyard/test/model/explore"
 
@@ -137,7 +137,8 @@ var settings = []setting{
 	withSilence:  {name: "a lane that stays silent", puts: [2]uint8{2, 0}, recalls: recalls, lanes: 1, silence: true},
 }
 
-var design = explore.Design{
+// Design has the model's settings and mutations.
+var Design = explore.Design{
 	Settings: settingNames(),
 	Mutations: []explore.Mutation{
 		{Name: "recalled-frames-apply"}, {Name: "half-landed-goes-on"}, {Name: "answer-during-read"},

@@ -4,8 +4,8 @@ import "strings"
 
 // presenceMutant changes one text of a file in internal/flow/presence.
 func presenceMutant(name, file, old, changed string) mutant {
-	return mutant{name: "presence-" + name, rule: "presence", bug: strings.ReplaceAll(name, "-", " "), simulator: "./test/model/presence",
-		edits: []edit{{"internal/flow/presence/" + file + ".go", old, changed}}}
+	return mutant{name: "presence-" + name, rule: "presence", bug: strings.ReplaceAll(name, "-", " "), simulator: "./test/model",
+		args: []string{"presence"}, edits: []edit{{"internal/flow/presence/" + file + ".go", old, changed}}}
 }
 
 // withoutCondition makes a condition false, and withoutStatement skips a statement.

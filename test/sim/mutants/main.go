@@ -30,7 +30,7 @@ func main() {
 func runnable(list []mutant) []mutation.Mutant {
 	var all []mutation.Mutant
 	for _, m := range list {
-		r := mutation.Mutant{Name: m.name, Rule: m.rule, Bug: m.bug, Simulator: m.simulator}
+		r := mutation.Mutant{Name: m.name, Rule: m.rule, Bug: m.bug, Simulator: m.simulator, Args: m.args}
 		if m.simulator == "" {
 			r.Simulator, r.Args = "./test/sim", []string{"--shrink", "0"}
 		}

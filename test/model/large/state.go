@@ -1,8 +1,6 @@
-package main
+package large
 
 import (
-	"os"
-
 	"railyard/test/model/explore"
 )
 
@@ -51,7 +49,8 @@ type state struct {
 	bad     [2]uint8 // disorder, incomplete
 }
 
-var design = explore.Design{
+// Design has the model's settings and mutations.
+var Design = explore.Design{
 	Settings: []string{"two rails that are lost twice", "decode acks in a session that lasts", "decode acks in a session that ends"},
 	Mutations: []explore.Mutation{{Name: "nothing-is-held"}, {Name: "delivered-at-its-place"}, {Name: "delivered-without-its-place"},
 		{Name: "place-on-any-rail"}, {Name: "pieces-lost-with-their-rail"}, {Name: "reroute-before-retire"},
@@ -176,5 +175,3 @@ func (s *state) hear(u uint8) {
 	}
 	s.heard = u + 1
 }
-
-func main() { os.Exit(design.Main(os.Args[1:], os.Stdout)) }

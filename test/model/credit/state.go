@@ -1,8 +1,6 @@
-package main
+package credit
 
 import (
-	"os"
-
 	"railyard/test/model/explore"
 )
 
@@ -27,7 +25,8 @@ type state struct {
 	stopped                       bool
 }
 
-var design = explore.Design{
+// Design has the model's settings and mutations.
+var Design = explore.Design{
 	Settings: []string{"a rail that is lost twice"},
 	Mutations: []explore.Mutation{{Name: "credit-is-a-difference"}, {Name: "credit-said-once"}, {Name: "reroute-reserves-again"},
 		{Name: "window-starts-anew-at-join"}, {Name: "stopped-actor-keeps-its-room"}, {Name: "sender-does-not-ask-for-room"}},
@@ -128,5 +127,3 @@ func receiver(mutation string, s *state, out func(explore.Action, state)) {
 		out(explore.Do("the receiver says there is room: %d", total), t)
 	}
 }
-
-func main() { os.Exit(design.Main(os.Args[1:], os.Stdout)) }
