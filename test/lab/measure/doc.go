@@ -29,6 +29,19 @@
 // that figure for 64 callers, beside bulk and at a round trip of 40 ms, and the p99 while both rails lose 2 % of their packets. With
 // -against COMMIT another release takes turns with this one, and the slowest put of the bulk must be within 10 % of that one's.
 //
+// # failover
+//
+// Cuts real links under a transfer, and under one of MPTCP beside it. The whole suite takes about an hour. Its checks are cuts, stripes
+// (what several rails carry), peer (peers that stop and die) and busy (black holes while other work occupies the CPUs).
+//
+//	go run ./test/lab/measure failover -cut blackhole -runs 1 -no-mptcp
+//	go run ./test/lab/measure failover -run busy -time 2m
+//
+// The figures are those of lab.Gap: the stall, and the times until the full rate and until the rail is back in use. Each is the median of
+// -runs runs. Its limit is its bar (failover_bars_linux.go), raised by as much as MPTCP is slower here than where the bars were set. Two of
+// three attempts must meet the limits. No run may have a failed put, a lost or repeated notification, a wrong byte, an abandoned session,
+// or a healthy rail that loses its connection.
+//
 // # operator
 //
 // Measures roles, drains and several connections per NIC pair. The checks are drain, standby, unnamed and flows, each once for either

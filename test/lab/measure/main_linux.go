@@ -19,6 +19,7 @@ var suites = map[string]func() func(*report){
 	"alarms":    alarmsSuite,
 	"broadcast": broadcastSuite,
 	"calls":     callsSuite,
+	"failover":  failoverSuite,
 	"operator":  operatorSuite,
 	"stalls":    stallsSuite,
 	"steering":  steeringSuite,

@@ -72,15 +72,15 @@ func (b *bench) tries(ctx context.Context, r row, put time.Duration) (bool, erro
 	return won > lost, nil
 }
 
-// pair is what one run came to, of both.
-type pair struct {
+// bothRuns is what one run came to, of both.
+type bothRuns struct {
 	ours   trial.Outcome
 	theirs lab.Gap
 	errs   []error
 }
 
 // once runs a row once: Railyard's trial, and MPTCP's at the same time on rails of its own.
-func (b *bench) once(ctx context.Context, r row) (p pair) {
+func (b *bench) once(ctx context.Context, r row) (p bothRuns) {
 	var both sync.WaitGroup
 	var ourErr, theirErr error
 	both.Go(func() { p.ours, ourErr = b.tool.Run(ctx, r.plan()) })
@@ -96,8 +96,8 @@ func (b *bench) once(ctx context.Context, r row) (p pair) {
 	return p
 }
 
-func (b *bench) attempt(ctx context.Context, r row, put time.Duration) attempt {
-	pairs := make([]pair, b.runs)
+func (b *bench) attempt(ctx context.Context, r row, put time.Duration) attemptResult {
+	pairs := make([]bothRuns, b.runs)
 	width := 1
 	if r.alone {
 		width = atOnce
@@ -121,7 +121,7 @@ func (b *bench) attempt(ctx context.Context, r row, put time.Duration) attempt {
 }
 
 // tell prints one run.
-func (b *bench) tell(p pair) {
+func (b *bench) tell(p bothRuns) {
 	o := p.ours
 	line := func(who string, g lab.Gap) {
 		fmt.Fprintf(b.out, "  %s %.0f -> %.0f -> %.0f MB/s, stall %s at %s, full %s, lost %s, back %s\n", who, g.Before/1e6,
@@ -136,7 +136,7 @@ func (b *bench) tell(p pair) {
 }
 
 // judge makes a line of the runs of a row.
-func (b *bench) judge(r row, pairs []pair, put time.Duration) (a attempt) {
+func (b *bench) judge(r row, pairs []bothRuns, put time.Duration) (a attemptResult) {
 	var ours, theirs [3][]time.Duration
 	var longest []time.Duration
 	for _, p := range pairs {

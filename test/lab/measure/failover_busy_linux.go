@@ -85,7 +85,7 @@ func (b *bench) busy(ctx context.Context) (bool, error) {
 		"%s, ended %d; %.0f MB/s  %s\n", b.time, len(holes), millis(slowest), missed, millis(detectable), falsely,
 		counts(o), o.Ended, o.MBps, word(ok))
 	if b.verbose {
-		b.tell(pair{ours: o})
+		b.tell(bothRuns{ours: o})
 	}
 	return ok, nil
 }

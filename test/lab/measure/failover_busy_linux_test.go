@@ -2,37 +2,23 @@ package main
 
 import (
 	"bytes"
-	"os"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/support/testenv"
-	"railyard/test/lab"
 	"railyard/test/lab/trial"
 )
 
-// rootless is why there can be no lab here; nil: there can.
-var rootless error
-
-func TestMain(m *testing.M) {
-	rootless = lab.Enter()
-	os.Exit(m.Run())
-}
-
-// TestNothingIsLostOnABusyMachine is the list, short. How soon a hole is noticed is the report's business: nobody knows what else
-// this machine does.
+// TestNothingIsLostOnABusyMachine is a short run of the check busy. It leaves to the program how soon a hole is noticed, since tests share
+// the machine.
 func TestNothingIsLostOnABusyMachine(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Release)
-	if rootless != nil {
-		t.Skip(rootless)
-	}
+	needLab(t)
 	var out bytes.Buffer
 	tool, err := trial.Build(t.Context(), t.TempDir())
 	require.NoError(t, err)
-	b := &bench{options: options{time: leastBusy}, tool: tool, out: &out}
+	b := &bench{failoverOptions: failoverOptions{time: leastBusy}, tool: tool, out: &out}
 	_, err = b.busy(t.Context())
 	require.NoError(t, err)
 	t.Log(out.String())

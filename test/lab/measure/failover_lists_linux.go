@@ -116,7 +116,7 @@ func (b *bench) peer(ctx context.Context) (bool, error) {
 		said, ok := c.judge(o)
 		fmt.Fprintf(b.out, "%-28s %s  %s\n", c.name, said, word(ok))
 		if b.verbose {
-			b.tell(pair{ours: o})
+			b.tell(bothRuns{ours: o})
 		}
 		all = all && ok
 	}

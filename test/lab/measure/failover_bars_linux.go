@@ -8,8 +8,6 @@ import (
 	"railyard/test/lab"
 )
 
-const ms = time.Millisecond
-
 // never is what MPTCP took where it did not do it at all.
 const never = lab.Never
 
@@ -82,24 +80,24 @@ func millis(d time.Duration) string {
 // endpoints that were given up, and lives that rails lost though they were well.
 type zeros struct{ failed, lost, doubled, wrong, ended, falsely int }
 
-// attempt is the outcome of all runs of one row.
-type attempt struct {
+// attemptResult is the outcome of all runs of one row.
+type attemptResult struct {
 	stall, full, back, longest figure
 	zeros
 	alone  bool
 	broken []string // runs that did not come to a figure
 }
 
-func (a attempt) met() bool {
+func (a attemptResult) met() bool {
 	ok := a.back.met() && a.sound() && len(a.broken) == 0
 	return ok && (a.alone || a.stall.met() && a.full.met() && a.longest.met())
 }
 
 // sound tells whether the zeros are zero: they have no second attempt.
-func (a attempt) sound() bool { return a.zeros == zeros{} }
+func (a attemptResult) sound() bool { return a.zeros == zeros{} }
 
 // String is a line of the table.
-func (a attempt) String() string {
+func (a attemptResult) String() string {
 	stall, full, longest := a.stall.String(), a.full.String(), a.longest.String()
 	if a.alone {
 		stall, full, longest = "", "", ""
