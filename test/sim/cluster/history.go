@@ -37,6 +37,7 @@ var profiles = map[string]profile{
 	"planned": {episodes: []func(*world){(*world).planned}},
 	"outages": {episodes: []func(*world){(*world).outage}},
 	"cuts":    {episodes: []func(*world){(*world).shortCut}},
+	"leaves":  {episodes: []func(*world){func(w *world) { w.leaveAmid(w.pick(w.nodes(true), 1)[0]) }}},
 	"polling": {episodes: []func(*world){(*world).planned, (*world).mixed, (*world).mixed}, polling: true},
 }
 
@@ -75,6 +76,7 @@ func (w *world) repair() {
 		w.awaitAgreement(repairLimit, members) // the client is meant to lag
 	}
 	w.requireAnswers(began.Add(repairLimit), append(members, w.size))
+	w.damaged = false
 	w.totals.slowestRepair = max(w.totals.slowestRepair, time.Since(began).Round(time.Millisecond))
 }
 
@@ -131,9 +133,14 @@ func (w *world) planned() {
 	w.setPlanned(time.Time{})
 }
 
-// plannedLeave requires that a member stops without an error, and in no more time than its slow grains still need.
 func (w *world) plannedLeave(i int, slow time.Duration) {
 	took, err := w.leave(i)
+	w.requireCleanStop(i, took, slow, err)
+	w.awaitAgreement(time.Second, w.nodes(true))
+}
+
+// requireCleanStop requires that a member has stopped without an error, and in no more time than its slow grains still needed.
+func (w *world) requireCleanStop(i int, took, slow time.Duration, err error) {
 	switch {
 	case took > stopLimit+slow:
 		w.fail("stalled stop", "node %d has taken %v to stop", i, took)
@@ -142,7 +149,6 @@ func (w *world) plannedLeave(i int, slow time.Duration) {
 	case slow == 0:
 		w.totals.slowestStop = max(w.totals.slowestStop, took.Round(time.Millisecond))
 	}
-	w.awaitAgreement(time.Second, w.nodes(true))
 }
 
 // minority starts members until some can fail, and returns those and the rest.

@@ -40,6 +40,7 @@ type world struct {
 	trace   strings.Builder
 	members map[int]*member
 	totals  *totals
+	damaged bool // there has been a fault since the last repair
 	ledger
 }
 
