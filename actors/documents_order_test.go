@@ -10,7 +10,38 @@ import (
 	"railyard/rma"
 )
 
-// This file tests what orders, counts or ends messages, beside one that is being decoded. docs/internals/flow-control.md has the list.
+// A document is a message that is slow to decode, so it spends time between the wire and the mailbox. Whatever orders, counts, waits for
+// or ends messages has to allow for that, and needs an entry here. The table of programs in test/releases checks most entries again.
+//
+// With a document that has arrived, and is not decoded:
+//
+//   - later messages: its sender's messages to that actor wait behind it. Others pass (TestLargeMessagesAreDecodedBeforeTheyAreConfirmed,
+//     TestShortDocumentPassesLongOnes).
+//   - Flush: waits for its decode ack (TestFlushCoversAMessageThatIsBeingDecoded).
+//   - a fence: waits for its decode ack, whatever its actor (TestFenceWaitsForADocumentToAnyActor).
+//   - a put that notifies its actor: begins after its decode ack; until then, a cancel or the session's end leaves no effect
+//     (TestNotificationFollowsOnlyItsActorsEarlierDocuments, TestPutBehindADocumentEndsWithoutEffect).
+//   - its sender's Stop or Poison: enters the mailbox after it (TestStopAndPoisonFollowADocument).
+//   - anyone else's: can pass it; it is then a dead letter at the receiver, and a call fails as not run
+//     (TestCallThatIsDecodedAfterALocalPoisonHasNotRun).
+//   - Terminated of the actor that sent it: enters the mailbox after it (TestTerminatedFollowsADocument).
+//   - credit: is held until the actor has processed it, so it counts towards MaxMemory
+//     (TestDocumentsThatWaitForADecoderStayWithinMaxMemory).
+//   - pacing: does not count it (TestDocumentsThatHaveArrivedPaceNoSender).
+//   - the drain of a NIC: does not wait, since any rail carries the decode ack (TestDrainOfANICDoesNotWaitForADecoder).
+//   - groups: a member is treated like a spawned actor. A broadcast is bytes, which the member's parent decodes in its own turn
+//     (TestMemberOfAGroupProcessesTheDocumentsThatHaveArrivedBeforeItStops).
+//   - grains: a move poisons the grain locally, so the call fails as not run, and grain.Ask repeats it (the test of a local Poison; none
+//     with a real grain).
+//   - the receiver's Shutdown, for a call: answers it (TestDrainAnswersTheCallsThatWereWaitingToBeDecoded).
+//   - the same, for a spawned actor or its descendant: poisons that actor once it is in the mailbox, or when the step's time is up
+//     (TestSpawnedActorProcessesTheDocumentsThatHaveArrivedBeforeItStops, TestDecoderThatHangsDelaysTheStopOfNoOtherSpawnedActor).
+//   - the same, otherwise: declines it at the last call, unless its decoder has begun; the sender carries or reports it
+//     (TestLeavingNodeDeclinesTheDocumentsThatItHasNotBegun).
+//   - the sender's Shutdown: waits for its decode ack, or reports it with an unknown outcome (TestShutdownWaitsForALongQueueOfDocuments,
+//     TestShutdownKeepsItsDeadlineWhileItReportsDocuments).
+//   - any other end of the session: the receiver frees it, and the sender reports it with an unknown outcome
+//     (TestEndedEndpointKeepsNoDocuments, TestDocuments in test/actorprop).
 
 func TestFenceWaitsForADocumentToAnyActor(t *testing.T) {
 	withDocuments(t, 2, func(t *testing.T, s *documentSite) {

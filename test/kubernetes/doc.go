@@ -6,5 +6,7 @@
 // on loopback. The test stands in for the controllers and the kubelet: it creates the Deployment's pods, runs a process for each with
 // the pod's host name, environment and service account, and reports their status.
 //
+// It has run with kube-apiserver 1.34, with RBAC and the restricted pod security standard.
+//
 // The build tag keeps client-go out of the checks that cover every module.
 package kubernetes

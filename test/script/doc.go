@@ -18,4 +18,22 @@
 // no byte of a freed source was read, nothing was written to revoked memory, and nothing was said twice.
 //
 // Start reading at testdata/first.txt, then commands_test.go.
+//
+// These scripts in testdata show the rules of docs/internals/protocol.md:
+//
+//	1   half-written
+//	2   refusals-travel
+//	3   retires-cross, join-outstanding
+//	5   one-of-two-fails, healthy-untouched
+//	6   false-alarm, all-dead, stopped-peer
+//	9   goodbye, last-call-cancels
+//	11  messages-in-order
+//	13  slow-receiver
+//	14  cancel-verdict, cancel-on-a-stalled-rail, cancel-storm, reused-buffer
+//	15  callbacks
+//	16  notify-once
+//	18  fence-order, flush-failover, flush-messages
+//	26  checksums
+//	28  flap-rate
+//	31  recalls, recall-declined, recall-answer-lost, recall-fenced, recall-goodbye, recall-tombstone
 package script

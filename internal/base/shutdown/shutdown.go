@@ -1,5 +1,4 @@
-// Package shutdown defines the phases of a node's shutdown. docs/internals/architecture.md has a table of what each one
-// refuses and waits for.
+// Package shutdown defines the phases of a node's shutdown. Each phase also refuses what the earlier ones do.
 //
 // Owner: a node has one State, which all its parts read. Only its Shutdown advances it.
 package shutdown
@@ -16,17 +15,21 @@ type Phase uint32
 const (
 	// Running means that Shutdown has not been called.
 	Running Phase = iota
-	// Draining finishes the requests that were accepted.
+	// Draining finishes the requests that were accepted, and the open Awaits. It refuses new requests and spawns of peers.
 	Draining
 	// StoppingActors lets actors process the notifications of confirmed puts, and then stops those that were spawned for peers.
+	// It refuses the puts that would notify an actor.
 	StoppingActors
-	// ClosingStreams closes the application's listeners and streams.
+	// ClosingStreams closes the application's listeners and streams. It refuses new streams, Connect, and forwarded requests.
 	ClosingStreams
-	// Flushing delivers pending messages and operations. Each session ends as soon as it has none.
+	// Flushing delivers pending messages and operations. Each session ends as soon as it has none, but the goodbyes wait
+	// for Closing unless some work has been pending for 20 ms. It refuses all puts of peers, messages without credit or a session, and a
+	// peer's new session unless messages wait for that.
 	Flushing
-	// Closing closes the node's listeners, and ends the sessions that remain.
+	// Closing closes the node's listeners, and ends the sessions that remain. It refuses all connections, and waits for begun
+	// handshakes for 0.5 s, for the last goodbyes, and for the network's goroutines.
 	Closing
-	// Releasing joins the node's goroutines, and unmaps its memory.
+	// Releasing joins the node's goroutines, and unmaps its memory. It refuses new goroutines.
 	Releasing
 )
 
