@@ -16,16 +16,17 @@
 //
 //   - Call an actor: [Ask]. It answers with Respond, with a message or an error, and finds its caller's deadline in [Context].
 //   - Stop working for a caller that has canceled: [Cancelable].
-//   - Move bulk data: take a [Buffer] from a [Pool], and send its Ref. The peer calls [Node.Put] or [Node.Get].
+//   - Move bulk data: [Node.Register] a slice, or take a [Buffer] from a [Pool], and send its Ref. The peer calls [Node.Put] or [Node.Get].
 //   - Fill several buffers with one put: [Pool.Join].
 //   - Let peers read an actor's bytes, without a pool: [Offer].
 //   - Start a remote actor: [Node.Spawn], or [Node.SpawnLinked] for a child.
 //   - Do any of these inside an actor, without blocking it: [Await]. [NodeOf] returns the actor's node.
+//   - Read credentials from files: [SecretFile] and [TLSFiles].
 //   - Stream bytes: [Node.Listen] and [Node.Dial].
 //   - Keep one actor alive on each node, call them together, and broadcast to them: package [railyard/group].
 //   - Test several nodes in one process, on rails that the test can break: package [railyard/actors/actorstest].
 //
-// [Node.AskAsync], futures, [Node.Register], and the keys and RMA messages of an endpoint from [Node.Connect] are lower-level forms.
+// [Node.AskAsync], futures, and the keys and RMA messages of an endpoint from [Node.Connect] are lower-level forms.
 //
 // Everything here is for applications, except the methods by which [Node] serves package endpoint and protoactor, such as Deliver,
 // Marshal, Undelivered, EndpointUp, EndpointDown and ExtensionID.

@@ -27,6 +27,7 @@ var (
 	work   = flag.Duration("work", 0, "how long a client takes for each quote")
 	load   = flag.Duration("load", 0, "how long a server takes to load its state")
 	every  = flag.Duration("every", 100*time.Millisecond, "the time between a server's quotes, or a client's calls")
+	secret = []byte(os.Getenv("FEED_SECRET"))
 )
 
 type (
@@ -36,6 +37,10 @@ type (
 )
 
 func main() {
+	flag.Func("secret-file", "a `file` with the secret that all nodes share (default: $FEED_SECRET)", func(path string) (err error) {
+		secret, err = actors.SecretFile(path)
+		return err
+	})
 	flag.Parse()
 	running, release := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer release()
@@ -49,7 +54,7 @@ func main() {
 func start(setup func(*actors.Node) error) *actors.Node {
 	cfg := actors.Config{
 		Setup:        setup,
-		Secret:       []byte(os.Getenv("FEED_SECRET")),
+		Secret:       secret,
 		JSONTypes:    map[string]any{"quote": quote{}, "subscribe": subscribe{}, "get-latest": getLatest{}},
 		EndOnRefusal: *server == "", // a server gives up on a crashed client at once, but a client waits for its server
 	}

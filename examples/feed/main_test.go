@@ -228,3 +228,15 @@ func TestRestartsHarmNoHealthyClient(t *testing.T) {
 		}
 	}
 }
+
+func TestSecretFileAdmitsOnlyItsHolders(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "secret")
+	require.NoError(t, os.WriteFile(file, []byte("\ufeffthe key\r\n"), 0o600))
+	s := newSite(t)
+	server := launch(t, "-rails", s.first, "-secret-file", file)
+	stranger := launch(t, "-server", s.first)
+	stranger.await("its rejection", func() bool { return strings.Contains(stranger.read(stranger.log), "secret") })
+	t.Setenv("FEED_SECRET", "the key")
+	launch(t, "-server", s.first)
+	server.hasSubscribers(1)
+}

@@ -44,6 +44,10 @@ func main() {
 		cfg.Rails[len(cfg.Rails)-1].Advertise = address
 		return nil
 	})
+	flag.Func("secret-file", "a `file` with the secret that all nodes share (default: $KVCACHE_SECRET)", func(path string) (err error) {
+		cfg.Secret, err = actors.SecretFile(path)
+		return err
+	})
 	flag.Parse()
 	if cfg.Rails == nil {
 		cfg.Rails = []rail.Binding{rail.TCP("127.0.0.1:0")}

@@ -134,3 +134,9 @@ func TestOnRealProcesses(t *testing.T) {
 	require.NotContains(t, load.output(), "outcome unknown")
 	require.LessOrEqual(t, load.count("failed"), 2*users*rounds, "only calls that cross the announcement of a shutdown fail")
 }
+
+func TestEmptySecretFileIsRefused(t *testing.T) {
+	out, err := exec.CommandContext(t.Context(), testenv.Program(t), "-secret-file", os.DevNull, "prefill").CombinedOutput()
+	require.Error(t, err)
+	require.Contains(t, string(out), "is empty")
+}

@@ -32,6 +32,8 @@ func (cfg *Config) secrets() (secret, accepted []byte, err error) {
 	return secret, accepted, err
 }
 
+// readSecret returns the key that actors.SecretFile would, and the one that v0.1.0 took from the same file. It reads the file only once,
+// because that may be a pipe.
 func readSecret(path string) (decoded, raw []byte, err error) {
 	b, err := os.ReadFile(path)
 	if err != nil {

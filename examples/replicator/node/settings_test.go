@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
+
+	"railyard/actors"
 )
 
 func saved(t *testing.T, text string) string {
@@ -71,4 +73,15 @@ func TestWarnsBeyondLoopback(t *testing.T) {
 	n.warnOpen(parsed{listen: []string{"192.0.2.1:1"}})
 	require.Equal(t, 1, logs.FilterMessageSnippet("--secret-file").Len())
 	require.Equal(t, 1, logs.FilterMessageSnippet("--tls-clients").Len())
+}
+
+func TestSecretsAreThoseOfTheCLI(t *testing.T) {
+	for _, text := range []string{"key", " key\r\n", "\ufeffkey\n", "\xff\xfek\x00\n\x00", "\x80\x00\xff\n"} {
+		path := saved(t, text)
+		want, err := actors.SecretFile(path)
+		require.NoError(t, err)
+		secret, _, err := (&Config{SecretFile: path}).secrets()
+		require.NoError(t, err)
+		require.Equal(t, want, secret)
+	}
 }

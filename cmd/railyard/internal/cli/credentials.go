@@ -3,13 +3,11 @@ package cli
 import (
 	"crypto/tls"
 	"errors"
-	"os"
-	"strings"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"railyard/actors"
-	"railyard/internal/base/textfile"
 )
 
 // credentialFlags are the flags with which a command authenticates to other nodes.
@@ -33,12 +31,8 @@ func (f *credentialFlags) add(cmd *cobra.Command) {
 // load reads the files. Each result is nil if its flags were not given.
 func (f *credentialFlags) load() (secret []byte, config *tls.Config, err error) {
 	if f.secretFile != "" {
-		text, err := os.ReadFile(f.secretFile)
-		if err != nil {
-			return nil, nil, err
-		}
-		if secret = []byte(strings.TrimSpace(textfile.Decode(text))); len(secret) == 0 {
-			return nil, nil, errors.New("--secret-file names an empty file")
+		if secret, err = actors.SecretFile(f.secretFile); err != nil {
+			return nil, nil, fmt.Errorf("--secret-file: %w", err)
 		}
 	}
 	switch {

@@ -21,7 +21,7 @@ func TestPerfWithSecretAndTLS(t *testing.T) {
 	require.NoError(t, err)
 	var flags []string
 	for flag, text := range map[string][]byte{
-		"secret-file": []byte("a key\n"), "tls-cert": leaf.CertPEM, "tls-key": leaf.Key, "tls-ca": authority.PEM(),
+		"secret-file": []byte("\ufeffa key\r\n"), "tls-cert": leaf.CertPEM, "tls-key": leaf.Key, "tls-ca": authority.PEM(),
 	} {
 		path := filepath.Join(t.TempDir(), flag)
 		require.NoError(t, os.WriteFile(path, text, 0o600))
@@ -50,6 +50,10 @@ func TestPerfWithSecretAndTLS(t *testing.T) {
 	code, _, complaint = tool(t.Context(), "perf", "serve", "--tls-cert", "node.pem")
 	require.Equal(t, codeUsage, code)
 	require.Contains(t, complaint, "--tls-key")
+
+	code, _, complaint = tool(t.Context(), "perf", "serve", "--secret-file", os.DevNull)
+	require.Equal(t, codeUsage, code)
+	require.Contains(t, complaint, `--secret-file: the secret file "/dev/null" is empty`)
 }
 
 func TestVersionFlagMatchesTheCommand(t *testing.T) {

@@ -1,0 +1,26 @@
+package actors
+
+import (
+	"fmt"
+	"os"
+	"strings"
+
+	"railyard/internal/base/textfile"
+)
+
+// SecretFile returns a value for [Config.Secret] or [Config.AcceptSecret] from a file, which it reads as the CLI's --secret-file does.
+// It removes a byte order mark and the surrounding white space, and converts UTF-16 with such a mark to UTF-8. So the secret does not
+// depend on the editor that saved the file. The file may be a pipe.
+//
+// It fails if nothing is left, because a node with an empty secret accepts any peer. Its other errors are those of [os.ReadFile].
+func SecretFile(path string) ([]byte, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	secret := strings.TrimSpace(textfile.Decode(text))
+	if secret == "" {
+		return nil, fmt.Errorf("the secret file %q is empty", path)
+	}
+	return []byte(secret), nil
+}
