@@ -65,6 +65,16 @@ func (u *user) runsApp(protoactorVersion string) {
 	u.t.Log(protoactorVersion, out)
 }
 
+// runsReadme runs the README's program. It changes nothing but the module's path in the imports.
+func (u *user) runsReadme(modulePath string) {
+	u.t.Helper()
+	program := newReader(u.t, "README.md").blocks("go")[0]
+	program = strings.ReplaceAll(program, `"railyard/`, `"`+modulePath+"/")
+	require.NoError(u.t, os.Mkdir(filepath.Join(u.dir, "readme"), 0o700))
+	require.NoError(u.t, os.WriteFile(filepath.Join(u.dir, "readme/main.go"), []byte(program), 0o600))
+	require.Equal(u.t, "Hello, world!", u.sh("go run ./readme 2>log || cat log"))
+}
+
 // runsDemo runs the installed CLI's demo in the long form only. The short form has run its version command.
 func (u *user) runsDemo(tool string) {
 	u.t.Helper()
@@ -111,6 +121,7 @@ func TestInstallFromGit(t *testing.T) {
 	})
 	u.sh(documented(t, "From a git repository"))
 	u.runsApp(pinnedProtoactor)
+	u.runsReadme("railyard")
 	u.runsDemo("go tool railyard")
 }
 
@@ -141,6 +152,7 @@ func TestInstallFromARelease(t *testing.T) {
 	})
 	u.sh(documented(t, "From a release"))
 	u.runsApp(pinnedProtoactor)
+	u.runsReadme(publicPath)
 	require.Contains(t, u.sh(`"$GOBIN/railyard" version`), version)
 	u.runsDemo(`"$GOBIN/railyard"`)
 }
