@@ -12,6 +12,42 @@ import (
 	"railyard/rma"
 )
 
+// Send waits for credit until its context ends. A message for which it fails was not sent, and all others arrive.
+func ExampleNode_Send() {
+	resume, received := make(chan struct{}), 0
+	server := startNode(actors.Config{}, service{"sink", func(c actor.Context) {
+		if m, ok := c.Message().([]byte); ok && string(m) == "count" {
+			c.Respond(fmt.Append(nil, received))
+		} else if ok {
+			<-resume
+			received++
+		}
+	}})
+	defer server.stop()
+	client := startNode(actors.Config{})
+	defer client.stop()
+	must(client.Connect(context.Background(), server.Address()))
+	sink := server.pid("sink")
+
+	send := func() error {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		return client.Send(ctx, sink, make([]byte, 1<<20))
+	}
+	sent, err := 0, send()
+	for ; err == nil; err = send() {
+		sent++
+	}
+	fmt.Println("the window is full:", errors.Is(err, rma.ErrWindowFull)) // drop that message, or try again
+
+	close(resume)
+	count := must(actors.Ask[[]byte](context.Background(), client.Node, sink, []byte("count")))
+	fmt.Println("all others arrived:", string(count) == fmt.Sprint(sent))
+	// Output:
+	// the window is full: true
+	// all others arrived: true
+}
+
 // With a context that is already canceled, Send never waits, so a publisher can skip a slow subscriber.
 func ExampleNode_Send_drop() {
 	resume := make(chan struct{})

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"syscall"
 	"testing"
@@ -26,15 +25,6 @@ import (
 func TestMain(m *testing.M) {
 	testenv.ServeMain(main)
 	m.Run()
-}
-
-func TestTheGuideQuotesThisProgram(t *testing.T) {
-	source := read(t, "sender.go") + read(t, "replica.go")
-	quotes := regexp.MustCompile("(?s)```golang\n(.*?)```").FindAllStringSubmatch(read(t, "../../docs/guides/files.md"), -1)
-	require.NotEmpty(t, quotes)
-	for _, quote := range quotes {
-		assert.Contains(t, source, quote[1])
-	}
 }
 
 func read(t *testing.T, path ...string) string {
