@@ -112,7 +112,7 @@ func (n *Node) warnOfSecondReply(message any) {
 
 // warnOfUnlistedError follows a reply whose error matches a sentinel that only the peer has in its Config.Errors.
 func (n *Node) warnOfUnlistedError(name, peer string) {
-	n.records.mistakes.warn("a reply's sentinel error is not in this node's Config.Errors, so errors.Is cannot find it; list it on both nodes",
+	n.records.mistakes.warn("a reply's sentinel error is not in this node's Config.Errors, so errors.Is misses it; list it on both nodes",
 		zap.String("name", fmt.Sprintf("%.256s", name)), zap.String("peer", fmt.Sprintf("%.256s", peer)))
 }
 

@@ -112,7 +112,7 @@ func (s *uploadSink) Receive(c actor.Context) {
 		c.Respond(nil)
 	case rma.Ref:
 		actors.Await(c, func(ctx context.Context) (struct{}, error) {
-			buf := must(s.pool.Lease(ctx, int(m.Len()), rma.RemoteRead))
+			buf := must(s.pool.Lease(ctx, m.Len(), rma.RemoteRead))
 			err := buf.GetFrom(ctx, m, 0)
 			return struct{}{}, errors.Join(err, buf.Release())
 		}, func(_ struct{}, err error) { c.Respond(err) })
