@@ -24,7 +24,7 @@ func TestDiaryTellsWhatHappenedToTheRails(t *testing.T) {
 	assert.Equal(t, Trouble{At: at.UnixNano(), Kind: "RailDown", Local: "a", Remote: "b", Generation: 3, Cause: "cut", InFlight: 9,
 		Missed: 2}, r.Trouble[0])
 	assert.EqualValues(t, 1_000_000, r.Trouble[1].OutageUS)
-	assert.Contains(t, r.Text(), "1 connections lost")
+	assert.Contains(t, r.Text(), "1 connection lost")
 }
 
 func TestDiaryIsBounded(t *testing.T) {
