@@ -1,14 +1,16 @@
 package session
 
+import "railyard/internal/base/mem"
+
 const (
-	// readBufferSize is the size of a generation's own read buffer. The largest message that travels in a batch fits twice.
-	readBufferSize = 80 << 10
+	// readBufferSize is the size of the usual read buffer. The largest message that travels in a batch fits twice.
+	readBufferSize = len(mem.Buffer{})
 	// discardSize is how much of an unwanted payload is read in one call.
 	discardSize = 64 << 10
 )
 
 // ReadBuffer is the larger buffer that a busy reader borrows from Config.ReadBuffers. Longer reads carry about a quarter more messages of
-// 1 KiB per second, and borrowing keeps idle connections small.
+// 1 KiB per second.
 type ReadBuffer [512 << 10]byte
 
 // bufferPool is the type of Config.ReadBuffers.
@@ -19,15 +21,15 @@ type bufferPool interface {
 
 // readBuffer holds headers, messages and small payloads between their arrival and their parsing. Large payloads mostly bypass it.
 //
-// Invariant: b[r:w] has arrived and is not parsed yet. A buffer is borrowed only while a read is in progress.
+// Invariant: b[r:w] has arrived and is not parsed yet. Between two reads it has memory only if that is not empty, and never a ReadBuffer.
 type readBuffer struct {
 	b    []byte
 	r, w int
 
-	borrowed *ReadBuffer // if not nil, b is this and own is the generation's buffer
-	own      []byte
-	filled   bool   // the previous read would have filled the generation's buffer, so a larger one is worth borrowing
-	discard  []byte // the destination of unwanted payloads
+	usual   *mem.Buffer // b is this, unless it is large or has had to grow
+	large   *ReadBuffer
+	filled  bool        // the previous read would have filled the usual buffer, so a large one is worth borrowing
+	discard *mem.Buffer // the destination of unwanted payloads
 }
 
 // unparsed returns the bytes that wait for the parser.
@@ -43,33 +45,46 @@ func (b *readBuffer) extend(n int) { b.w += n }
 
 func (b *readBuffer) noteFill() { b.filled = b.w >= readBufferSize }
 
-// prepare readies the buffer for a read, and borrows a larger one if that is allowed and looks useful.
-func (b *readBuffer) prepare(pool bufferPool, mayBorrow bool) {
-	if b.b == nil {
-		b.b = make([]byte, readBufferSize)
+// prepare readies the buffer for a read. It borrows a large one if that is allowed and looks useful.
+func (b *readBuffer) prepare(pool bufferPool, mayBeLarge bool) {
+	switch {
+	case b.filled && mayBeLarge && b.large == nil:
+		b.large, _ = pool.Get().(*ReadBuffer)
+		if b.large == nil {
+			b.large = new(ReadBuffer)
+		}
+		b.moveTo(b.large[:])
+	case b.b == nil:
+		b.useUsual()
 	}
-	if !b.filled || b.borrowed != nil || !mayBorrow {
-		return
-	}
-	b.borrowed, _ = pool.Get().(*ReadBuffer)
-	if b.borrowed == nil {
-		b.borrowed = new(ReadBuffer)
-	}
-	b.own = b.b
-	b.moveTo(b.borrowed[:])
 }
 
-// returnBorrowed gives a borrowed buffer back to the pool, and keeps its unparsed bytes.
+func (b *readBuffer) useUsual() {
+	if b.usual == nil {
+		b.usual = mem.Borrow()
+	}
+	b.moveTo(b.usual[:])
+}
+
+// returnBorrowed follows a read. It keeps the unparsed bytes, and returns all other memory to its pool.
 func (b *readBuffer) returnBorrowed(pool bufferPool) {
-	if b.borrowed == nil {
-		return
+	switch {
+	case b.len() == 0:
+		b.moveTo(nil)
+		b.usual.Return()
+		b.usual = nil
+	case b.large == nil:
+	case b.len() > readBufferSize:
+		b.moveTo(make([]byte, b.len()))
+	default:
+		b.useUsual()
 	}
-	if b.len() > len(b.own) {
-		b.own = make([]byte, b.len())
+	if b.large != nil {
+		pool.Put(b.large)
+		b.large = nil
 	}
-	b.moveTo(b.own)
-	pool.Put(b.borrowed)
-	b.borrowed, b.own = nil, nil
+	b.discard.Return()
+	b.discard = nil
 }
 
 // moveTo continues in dst, with the unparsed bytes at its start.
@@ -99,7 +114,7 @@ func (b *readBuffer) ensure(n int) {
 // discardSpace returns memory for up to n bytes of an unwanted payload.
 func (b *readBuffer) discardSpace(n int) []byte {
 	if b.discard == nil {
-		b.discard = make([]byte, discardSize)
+		b.discard = mem.Borrow()
 	}
 	return b.discard[:min(n, discardSize)]
 }
