@@ -31,12 +31,10 @@ func isStop(typeName string) bool { return typeName == "actor.Stop" || typeName 
 // isHousekeeping reports whether messages of a type lose their purpose when this node's sessions end.
 func isHousekeeping(typeName string) bool {
 	switch typeName {
-	case watchType, "actor.Unwatch", outbound.TerminatedType, "actor.DeadLetterResponse", "remote.ActorPidRequest",
-		"remote.ActorPidResponse", "cluster.GossipRequest", "cluster.GossipResponse", "cluster.ActivationTerminating",
-		"cluster.ActivationTerminated", "railyard.cluster.Packet", "railyard.cluster.Signal", "railyard.cluster.Claim":
+	case watchType, "actor.Unwatch", outbound.TerminatedType, "actor.DeadLetterResponse", "remote.ActorPidRequest", "remote.ActorPidResponse":
 		return true
 	}
-	return false
+	return isClusterHousekeeping(typeName)
 }
 
 // isOpen reports whether a call or future of this node still waits for its reply.

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"railyard/actors/actorstest"
-	"railyard/actors/internal/clustering"
 	"railyard/actors/internal/clusterpb"
+	"railyard/actors/internal/nodeapi"
 )
 
 func TestShutdownDoesNotWaitForTheMessagesOfMembers(t *testing.T) {
@@ -30,9 +30,9 @@ func TestShutdownDoesNotWaitForTheStreamsOfMembers(t *testing.T) {
 	for name, writer := range map[string]int{"dialer": 0, "listener": 1} {
 		t.Run(name, func(t *testing.T) {
 			onCluster(t, 2, longOutage, func(t *testing.T, c *actorstest.Cluster) {
-				listener, err := c.Node(1).Listen(clustering.MembersID)
+				listener, err := c.Node(1).Listen(nodeapi.MembersID)
 				require.NoError(t, err)
-				conn, err := c.Node(0).Dial(t.Context(), c.Node(1).Address(), clustering.MembersID)
+				conn, err := c.Node(0).Dial(t.Context(), c.Node(1).Address(), nodeapi.MembersID)
 				require.NoError(t, err)
 				if writer == 1 {
 					conn, err = listener.Accept()

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"railyard/actors/internal/cache"
-	"railyard/actors/internal/clustering"
+	"railyard/actors/internal/nodeapi"
 	"railyard/internal/protoactor"
 )
 
@@ -77,8 +77,8 @@ func (n *Node) noteEarlyActors() {
 
 // noteTopology checks the node's address, and passes the topology on.
 func (n *Node) noteTopology(topology proto.Message) {
-	n.clustering.Views.Attach(clustering.FromEventStream)
-	n.clustering.Views.Publish(clustering.FromEventStream, topology)
+	n.hooks.Views.Attach(nodeapi.FromEventStream)
+	n.hooks.Views.Publish(nodeapi.FromEventStream, topology)
 	if n.system.Address() != n.address {
 		n.records.mistakes.warn(
 			"a gRPC remote has replaced the node's address, so the cluster cannot work; configure it with actors.ClusterRemote",

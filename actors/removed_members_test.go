@@ -11,7 +11,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
-	connecting "railyard/actors/internal/connect"
+	"railyard/actors/internal/nodeapi"
 	"railyard/internal/bridge/hostapi"
 	"railyard/rma"
 )
@@ -88,7 +88,7 @@ func TestACallWhoseSessionEndsDuringItsCheckHasNotRun(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		time.AfterFunc(time.Millisecond, remove)
 		const limit = time.Second
-		ctx, cancel := context.WithTimeout(connecting.WithLimit(actors.FailFast(t.Context()), limit), 10*limit)
+		ctx, cancel := context.WithTimeout(nodeapi.Attempt(actors.FailFast(t.Context()), limit), 10*limit)
 		defer cancel()
 		began := time.Now()
 		_, err := c.Node(0).Ask(ctx, grain, []byte{1})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"railyard/actors/internal/kit"
+	"railyard/actors/internal/nodeapi"
 	"railyard/internal/protoactor"
 	"railyard/internal/protoactor/local"
 )
@@ -27,7 +27,7 @@ func (n *Node) stop(limit time.Duration) error {
 	if n.ended.Swap(true) {
 		return n.Shutdown(ctx)
 	}
-	unmap, stopped := kit.Of(n.System).KeepMemory(), make(chan error, 1)
+	unmap, stopped := nodeapi.Of(n.System).KeepMemory(), make(chan error, 1)
 	defer n.stopSystem()
 	err := n.Shutdown(ctx)
 	protoactor.StopActors(n.System, func() { stopped <- unmap() })
@@ -52,7 +52,7 @@ func (n *Node) kill() (err error) {
 		}
 	}
 	n.host.crash()
-	kit.Of(n.System).KeepMemory()
+	nodeapi.Of(n.System).KeepMemory()
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	_ = n.Shutdown(ctx) // it reports that work was cut short, which is the point

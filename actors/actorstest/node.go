@@ -10,7 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
-	"railyard/actors/internal/kit"
+	"railyard/actors/internal/nodeapi"
 	"railyard/rail"
 )
 
@@ -67,7 +67,7 @@ func (c *Cluster) setUp(n *Node, own func(*actors.Node) error) func(*actors.Node
 				return err
 			}
 		}
-		kit.Of(n.System).DeliverEarly()
+		nodeapi.Of(n.System).DeliverEarly()
 		for _, setup := range c.setup {
 			setup(n)
 		}

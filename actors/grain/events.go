@@ -9,7 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/eventstream"
 	"github.com/asynkron/protoactor-go/remote"
 
-	"railyard/actors/internal/clustering"
+	"railyard/actors/internal/nodeapi"
 	"railyard/internal/protoactor"
 )
 
@@ -45,7 +45,7 @@ func (l *lookup) divertTopologies() error {
 		if !ok {
 			return
 		}
-		views.Publish(clustering.FromMemberList, t)
+		views.Publish(nodeapi.FromMemberList, t)
 		select { // the member list's lock keeps other senders out
 		case <-latest:
 		default:
@@ -59,7 +59,7 @@ func (l *lookup) divertTopologies() error {
 	private.Config = &config
 	reflect.ValueOf(c.MemberList).Elem().Set(reflect.ValueOf(cluster.NewMemberList(&private)).Elem()) // others may hold the pointer
 	*gossiping = &private
-	views.Attach(clustering.FromMemberList)
+	views.Attach(nodeapi.FromMemberList)
 	go announce(l.life, c.ActorSystem, latest)
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/actors"
-	"railyard/actors/internal/clustering"
+	"railyard/actors/internal/nodeapi"
 )
 
 const (
@@ -37,7 +37,7 @@ func Keep(ctx context.Context, n *actors.Node, c *cluster.Cluster, identity, kin
 			warned = false
 		case !warned && ctx.Err() == nil && time.Since(seen) >= keepPatience:
 			warned = true
-			clustering.Of(n.ActorSystem()).Log.Warn("a kept grain cannot start", zap.String("grain", kind+"/"+identity), zap.Error(err))
+			nodeapi.Of(n.ActorSystem()).Log.Warn("a kept grain cannot start", zap.String("grain", kind+"/"+identity), zap.Error(err))
 		}
 		select {
 		case <-ctx.Done():

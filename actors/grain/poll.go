@@ -13,8 +13,8 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors"
-	"railyard/actors/internal/clustering"
 	"railyard/actors/internal/clusterpb"
+	"railyard/actors/internal/nodeapi"
 )
 
 // answer is the result of one poll. Its claim is nil if the member has none to give.
@@ -32,7 +32,7 @@ func (l *lookup) poll(v *ownView, member string) {
 	deadLetters := 0 // in a row
 	for pause := firstPause; ; pause = min(2*pause, lastPoll) {
 		ctx, cancel := context.WithTimeout(actors.FailFast(v.ctx), findLimit)
-		reply, err := actors.Ask[*clusterpb.Claim](ctx, l.node, actor.NewPID(member, clustering.ClaimsID), request)
+		reply, err := actors.Ask[*clusterpb.Claim](ctx, l.node, actor.NewPID(member, nodeapi.ClaimsID), request)
 		cancel()
 		if _, refused := errors.AsType[*actors.RefusedError](err); errors.Is(err, actor.ErrDeadLetter) && !refused {
 			deadLetters++
@@ -71,7 +71,7 @@ func (l *lookup) poll(v *ownView, member string) {
 // askAbout returns nil if none of the members still has the grain.
 func (l *lookup) askAbout(ctx context.Context, id *cluster.ClusterIdentity, members []string) error {
 	for _, member := range members {
-		has, err := actors.Ask[*wrapperspb.BoolValue](actors.FailFast(ctx), l.node, actor.NewPID(member, clustering.ClaimsID), id)
+		has, err := actors.Ask[*wrapperspb.BoolValue](actors.FailFast(ctx), l.node, actor.NewPID(member, nodeapi.ClaimsID), id)
 		if err != nil {
 			return notAnswered(member)
 		}

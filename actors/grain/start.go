@@ -10,7 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
 
-	"railyard/actors/internal/clustering"
+	"railyard/actors/internal/nodeapi"
 	"railyard/internal/protoactor"
 	"railyard/internal/protoactor/callback"
 	"railyard/internal/protoactor/local"
@@ -25,7 +25,7 @@ const startLimit = 3 * time.Second
 // kind is one of this member's kinds. It is safe for concurrent use.
 type kind struct {
 	*cluster.ActivatedKind
-	counts *clustering.Kind
+	counts *nodeapi.Kind
 	// turn is a semaphore. Applications may rely on a kind's producer running once at a time.
 	turn chan struct{}
 }

@@ -9,15 +9,15 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
-	"railyard/actors/internal/clustering"
 	"railyard/actors/internal/clusterpb"
+	"railyard/actors/internal/nodeapi"
 )
 
 // These tests cover the rules that need a pause, or a coincidence which test/sim/cluster rarely finds.
 
 func testRoster(address, process string) *roster {
 	cfg := &Config{Quorum: 2, Timeout: defaultTimeout}
-	report := newReporter(cfg, "shop", &clustering.Hooks{Log: zap.NewNop(), Overloaded: func() bool { return false }})
+	report := newReporter(cfg, "shop", &nodeapi.Hooks{Log: zap.NewNop(), Overloaded: func() bool { return false }})
 	r := newRoster(cfg, "shop", &clusterpb.Record{Address: address, Process: process}, false, report)
 	r.begin(time.Now())
 	return r

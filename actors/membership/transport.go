@@ -14,8 +14,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"railyard/actors"
-	"railyard/actors/internal/clustering"
 	"railyard/actors/internal/clusterpb"
+	"railyard/actors/internal/nodeapi"
 )
 
 const (
@@ -33,7 +33,7 @@ var errNoName = errors.New("membership: a member's name is needed")
 type transport struct {
 	ctx      context.Context
 	node     *actors.Node
-	hooks    *clustering.Hooks
+	hooks    *nodeapi.Hooks
 	patience time.Duration // for one message
 	listener net.Listener
 	packets  chan *memberlist.Packet
@@ -41,15 +41,15 @@ type transport struct {
 	streams  chan net.Conn
 }
 
-func newTransport(ctx context.Context, n *actors.Node, hooks *clustering.Hooks, patience time.Duration) (*transport, error) {
-	listener, err := n.Listen(clustering.MembersID)
+func newTransport(ctx context.Context, n *actors.Node, hooks *nodeapi.Hooks, patience time.Duration) (*transport, error) {
+	listener, err := n.Listen(nodeapi.MembersID)
 	if err != nil {
 		return nil, err
 	}
 	t := &transport{ctx: ctx, node: n, hooks: hooks, patience: patience, listener: listener,
 		packets: make(chan *memberlist.Packet, maxQueued), signals: make(chan *clusterpb.Signal, maxQueued), streams: make(chan net.Conn)}
 	root := n.ActorSystem().Root
-	receiver, err := root.SpawnNamed(actor.PropsFromFunc(t.receive), clustering.MembersID)
+	receiver, err := root.SpawnNamed(actor.PropsFromFunc(t.receive), nodeapi.MembersID)
 	if err != nil {
 		return nil, errors.Join(err, listener.Close())
 	}
@@ -106,7 +106,7 @@ func (t *transport) sendWithin(ctx context.Context, address string, message prot
 	ctx, cancel := context.WithTimeout(actors.FailFast(ctx), t.patience)
 	defer cancel()
 	if _, err := t.node.Connect(ctx, address); err == nil {
-		_ = t.node.Send(ctx, actor.NewPID(address, clustering.MembersID), message)
+		_ = t.node.Send(ctx, actor.NewPID(address, nodeapi.MembersID), message)
 	}
 }
 
@@ -120,7 +120,7 @@ func (t *transport) WriteToAddress(packet []byte, to memberlist.Address) (time.T
 func (t *transport) DialAddressTimeout(to memberlist.Address, limit time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(actors.FailFast(t.ctx), limit)
 	defer cancel()
-	return t.node.Dial(ctx, to.Name, clustering.MembersID)
+	return t.node.Dial(ctx, to.Name, nodeapi.MembersID)
 }
 
 // Shutdown implements memberlist.Transport.

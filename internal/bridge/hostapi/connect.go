@@ -10,8 +10,17 @@ import (
 type failFastKey struct{}
 
 // FailFast returns a context whose caller waits as presence.FailFast.
-func FailFast(ctx context.Context) context.Context {
-	return context.WithValue(ctx, failFastKey{}, true)
+func FailFast(ctx context.Context) context.Context { return &FailFastContext{ctx} }
+
+// FailFastContext is the result of FailFast, which another context can embed.
+type FailFastContext struct{ context.Context }
+
+// Value implements context.Context.
+func (c *FailFastContext) Value(key any) any {
+	if key == (failFastKey{}) {
+		return true
+	}
+	return c.Context.Value(key)
 }
 
 // WaiterOf returns the kind of waiter that a caller with this context is.

@@ -1,8 +1,8 @@
-// Package clustering declares what packages membership and grain need from a node, and applications do not. It does not import
+// Package nodeapi declares what packages actorstest, membership and grain need from a node, and applications do not. It does not import
 // protoactor's cluster, so that package actors does not link it.
 //
 // Owner: a Hooks belongs to its node, and is safe for concurrent use.
-package clustering
+package nodeapi
 
 import (
 	"sync/atomic"
@@ -21,7 +21,7 @@ const (
 	ClaimsID = "railyard-claims"
 )
 
-// Hooks is a node's side of a cluster.
+// Hooks is a node as those packages see it.
 type Hooks struct {
 	Log *zap.Logger
 	// Authorize applies Config.Authorize to a message of that type from the peer to MembersID.
@@ -32,6 +32,10 @@ type Hooks struct {
 	Overloaded func() bool
 	// Redial ends the backoff of the rails to a peer that none of them reaches.
 	Redial func(address string)
+	// KeepMemory keeps Shutdown from unmapping the memory from Alloc. The function that it returns does so instead, if Shutdown would have.
+	KeepMemory func() (unmap func() error)
+	// DeliverEarly is called in Config.Setup. It has the node deliver the messages of the sessions that it opens itself from now on.
+	DeliverEarly func()
 
 	Views  Views
 	Census Census
