@@ -28,10 +28,10 @@ var errMoved = errors.New("the grain has moved while it was starting")
 
 // activation is one run of a grain. Owner: the placement actor, except for the fields that never change, and decided.
 type activation struct {
-	id    *cluster.ClusterIdentity
-	kind  *kind
-	name  string // of its actor, below placementID
-	began time.Time
+	id      *cluster.ClusterIdentity
+	kind    *kind
+	actorID string
+	began   time.Time
 	// decided is set once: by the start, which then spawns the actor, or by release, which prevents that.
 	decided atomic.Bool
 
@@ -45,14 +45,15 @@ type activation struct {
 	limit *time.Timer
 }
 
-func (a *activation) actorID() string { return placementID + "/" + a.name }
+// name returns that of its actor, as a child of the placement actor.
+func (a *activation) name() string { return a.actorID[len(placementID)+1:] }
 
 func (p *placement) start(c actor.Context, from caller, ask []string) {
 	id := from.GetClusterIdentity()
-	a := &activation{id: id, kind: p.kinds[id.GetKind()], name: id.GetIdentity() + protoactor.NextID(c.ActorSystem()),
+	a := &activation{id: id, kind: p.kinds[id.GetKind()], actorID: placementID + "/" + id.GetIdentity() + protoactor.NextID(c.ActorSystem()),
 		began: time.Now(), callers: []caller{from}}
 	p.grains[keyOf(id)] = a
-	p.byID[a.actorID()] = a
+	p.byID[a.actorID] = a
 	go p.runStart(p.claims.current.ctx, c, a, ask)
 }
 
@@ -67,7 +68,7 @@ func (p *placement) awaitStart(a *activation, from caller) {
 
 func (p *placement) finishStart(s *started) {
 	a := s.activation
-	if p.byID[a.actorID()] != a {
+	if p.byID[a.actorID] != a {
 		return
 	}
 	if s.err != nil {
@@ -158,7 +159,7 @@ func (p *placement) forget(a *activation) {
 	if a.limit != nil {
 		a.limit.Stop()
 	}
-	delete(p.byID, a.actorID())
+	delete(p.byID, a.actorID)
 	delete(p.grains, keyOf(a.id))
 	delete(p.stopping, a)
 }

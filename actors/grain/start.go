@@ -22,6 +22,8 @@ import (
 // reason, and asks again.
 const startLimit = 3 * time.Second
 
+var errGoexit = errors.New("its producer has ended its goroutine")
+
 // kind is one of this member's kinds. It is safe for concurrent use.
 type kind struct {
 	*cluster.ActivatedKind
@@ -41,30 +43,44 @@ type started struct {
 // runStart starts a grain once the members in ask have let it go, unless the view's context ends first.
 func (l *lookup) runStart(ctx context.Context, placement actor.Context, a *activation, ask []string) {
 	system := l.cluster.ActorSystem
-	s := &started{activation: a, err: errors.New("its producer has ended its goroutine")}
+	s := &started{activation: a, err: errGoexit}
 	defer system.Root.Send(l.placement, s)
-	ctx, cancel := context.WithTimeout(ctx, startLimit)
-	defer cancel()
-	if err := l.askAbout(ctx, a.id, ask); err != nil {
+	if err := l.awaitTurn(ctx, a, ask); err != nil {
 		s.err = err
 		return
 	}
-	select {
-	case a.kind.turn <- struct{}{}:
-		defer func() { <-a.kind.turn }()
-	case <-ctx.Done():
-		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			a.kind.counts.FailedStarts.Add(1)
-		}
-		s.err = fmt.Errorf("%s is still waiting for the producer of an earlier grain of this kind", l.node.Address())
-		return
-	}
+	defer func() { <-a.kind.turn }()
 	s.pid, s.err = a.spawn(detached{placement})
 	if s.err == nil {
 		process, _ := system.ProcessRegistry.GetLocal(s.pid.GetId())
 		s.move = local.Movable(process)
 	} else if !errors.Is(s.err, errMoved) {
 		a.kind.counts.FailedStarts.Add(1)
+	}
+}
+
+// awaitTurn takes the kind's turn, once the members in ask have let the grain go.
+func (l *lookup) awaitTurn(ctx context.Context, a *activation, ask []string) error {
+	if len(ask) == 0 {
+		select {
+		case a.kind.turn <- struct{}{}:
+			return nil
+		default:
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, startLimit)
+	defer cancel()
+	if err := l.askAbout(ctx, a.id, ask); err != nil {
+		return err
+	}
+	select {
+	case a.kind.turn <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			a.kind.counts.FailedStarts.Add(1)
+		}
+		return fmt.Errorf("%s is still waiting for the producer of an earlier grain of this kind", l.node.Address())
 	}
 }
 
@@ -87,7 +103,7 @@ func (a *activation) spawn(parent actor.Context) (*actor.PID, error) {
 	if a.decided.Swap(true) {
 		return nil, errMoved
 	}
-	return local.Spawn(parent, props, a.name)
+	return local.Spawn(parent, props, a.name())
 }
 
 // detached is the placement actor as a parent in another goroutine. That actor supervises the child and is told of its stop, but lacks it
