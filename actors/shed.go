@@ -55,6 +55,10 @@ func (n *Node) shedUndecoded(from *endpoint.Endpoint, d *session.Delivery, waite
 	if limit := local.WaitLimit(process); limit == 0 || waited <= limit {
 		return false
 	}
+	if err := n.authorize(Access{Peer: from.Address(), Target: id, Message: d.Type.S}); err != nil {
+		n.refuseSafely(from, d, err)
+		return true
+	}
 	n.records.incidents.Shed(id)
 	n.peer(sender.GetAddress()).process(sender.GetId()).reportOverload()
 	return true

@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/actors"
+	"railyard/actors/actorstest"
+	"railyard/internal/support/bubble"
 )
 
 // Each document takes a second to decode, which is longer than the actor's limit, and four arrive in that time.
@@ -39,5 +41,29 @@ func TestActorShedsCallsThatWaitForADecoder(t *testing.T) {
 		require.InDelta(t, count/4, answered.Load(), 2)
 		require.Equal(t, ran.Load(), answered.Load())
 		require.EqualValues(t, count-answered.Load(), s.server.Snapshot().Actors.Shed)
+	})
+}
+
+// A caller that is not allowed must not be told to try again later.
+func TestCallThatIsNotAllowedIsNotShed(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		codec := &documentCodec{testEnded: t.Context().Done()}
+		c := actorstest.New(t, 2, actorstest.Configure(func(_ int, cfg *actors.Config) {
+			cfg.Serializers = []actors.Serializer{codec}
+			cfg.Authorize = func(actors.Access) error {
+				time.Sleep(time.Second) // so the later calls wait
+				return errors.New("no")
+			}
+		}))
+		hot := c.Node(1).System.Root.Spawn(actor.PropsFromFunc(func(actor.Context) {}, actors.ShedAfter(100*time.Millisecond)))
+		var calls sync.WaitGroup
+		for range 4 {
+			calls.Go(func() {
+				_, err := c.Node(0).Ask(within(t, time.Minute), c.Node(1).PID(hot.GetId()), largeDocument(1))
+				assert.ErrorIs(t, err, actors.ErrNotAllowed)
+			})
+		}
+		calls.Wait()
+		require.Zero(t, c.Node(1).Snapshot().Actors.Shed)
 	})
 }
