@@ -45,6 +45,7 @@ func (t *tab) followsAMember(p *program) error {
 	}
 	silent := fmt.Sprintf(`/^%s,silent,[\d.]+ s,.*\d\d:\d\d:\d\d$/.test(probe.rows('#members')[0].join())`, third)
 	return errors.Join(
+		t.await("the memory limit is in the unit of its setting", "document.body.textContent.includes('of 512 MiB')"),
 		t.await("it falls silent, and is listed first", silent), t.shoot("cluster-silent"),
 		t.await("it is removed", twoUp+" && document.querySelector('#cluster-facts').textContent.includes('failed: 1')"))
 }

@@ -26,7 +26,7 @@ func measure(t *testing.T, size int) {
 	time.Sleep(period)
 	messagesAfter, bytesAfter := w.sent(all)
 	memberSeconds := uint64(size) * uint64(period/time.Second)
-	fmt.Printf("an idle member sends %d messages and %d kB a second, including protoactor's gossip\n",
+	fmt.Printf("just after the start, a member sends %d messages and %d kB a second, including protoactor's gossip\n",
 		(messagesAfter-messages)/memberSeconds, (bytesAfter-bytes)/memberSeconds/1000)
 
 	lost := w.pick(all, size/5)
