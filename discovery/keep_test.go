@@ -72,15 +72,6 @@ func TestStaticTakesTheLinesOfAFile(t *testing.T) {
 	knows(t, keep(t, a, finder), b, c)
 }
 
-type oneLine string
-
-func (l oneLine) Find(context.Context) ([]string, error) { return []string{string(l)}, nil }
-
-func TestAnyFinderMayKeepWhiteSpace(t *testing.T) {
-	a, b := start(t, "127.0.0.1:0"), start(t, "127.0.0.1:0")
-	knows(t, keep(t, a, oneLine(b.Address()+" \r")), b)
-}
-
 // A list with this node in it, one that is not there, and one that ends and comes back.
 func TestStatic(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)

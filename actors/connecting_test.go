@@ -1,0 +1,26 @@
+package actors_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/stretchr/testify/require"
+
+	"railyard/actors/actorstest"
+	"railyard/internal/support/bubble"
+	"railyard/rma"
+)
+
+// Each address has the peer's in it, so a connection to that must not count as one for the PID.
+func TestCallToAMalformedAddressEndsWithItsContext(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := actorstest.New(t, 2)
+		peer := c.Node(1).Address()
+		for _, address := range []string{peer + "\n", " " + peer, peer + "," + peer} {
+			_, err := c.Node(0).Ask(within(t, time.Second), actor.NewPID(address, "any"), []byte{})
+			require.ErrorIs(t, err, rma.ErrNoRoute, "%q", address)
+			require.NotErrorIs(t, err, rma.ErrOutcomeUnknown)
+		}
+	})
+}
