@@ -64,7 +64,12 @@ func (d *drawing) sections(list []section) {
 func (d *drawing) actors(f *Frame) (list []section) {
 	a := &f.Node.Actors
 	width := min(max(d.Width-64, 16), 40)
-	id := func(text string) string { return pad(clip(text, width), width, true) }
+	id := func(text string) string {
+		if grain, ok := strings.CutPrefix(text, "partition-activator/"); ok && len(text) > width { // all grains have that parent
+			text = "…/" + grain
+		}
+		return pad(clip(text, width), width, true)
+	}
 	const backlogRow = "%s %8s %8s %7s %6s %6s  %s"
 	var rows []string
 	for _, b := range a.Backlogs {

@@ -56,3 +56,9 @@ func TestNoQuantileExceedsTheSlowestCall(t *testing.T) {
 	require.Regexp(t, `south +2.6 s +2.6 s`, screen)
 	require.Contains(t, screen, "calls 2.6 s / 2.6 s")
 }
+
+func TestNarrowScreenTellsGrainsApart(t *testing.T) {
+	_, n := twoLooks()
+	n.Actors.Overloads = []snapshot.Overload{{Actor: "partition-activator/alice$8f3kq0v2m1x7c", Count: 7, Last: n.At}}
+	require.Regexp(t, `…/alice\$.* 7 .* overloaded`, strings.Join(Lines(new(Memory).Frame(n), Screen{Width: 80, Height: 24}), "\n"))
+}
