@@ -1,12 +1,15 @@
 package actors_test
 
 import (
+	"context"
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
 
+	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
 	"railyard/rma"
@@ -23,4 +26,8 @@ func TestCallToAMalformedAddressEndsWithItsContext(t *testing.T) {
 			require.NotErrorIs(t, err, rma.ErrOutcomeUnknown)
 		}
 	})
+}
+
+func TestFailFastContextPrintsItsParents(t *testing.T) {
+	require.Regexp(t, `^context.Background.WithValue\(`, fmt.Sprint(actors.FailFast(context.Background())))
 }

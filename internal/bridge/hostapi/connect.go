@@ -2,6 +2,7 @@ package hostapi
 
 import (
 	"context"
+	"fmt"
 
 	"railyard/internal/flow/presence"
 	"railyard/wire"
@@ -21,6 +22,11 @@ func (c *FailFastContext) Value(key any) any {
 		return true
 	}
 	return c.Context.Value(key)
+}
+
+// String describes the context and its parents, as those of package context do.
+func (c *FailFastContext) String() string {
+	return fmt.Sprint(context.WithValue(c.Context, failFastKey{}, true))
 }
 
 // WaiterOf returns the kind of waiter that a caller with this context is.
