@@ -62,6 +62,11 @@ func (c *Census) SetSilent(since map[string]time.Time) {
 	}
 }
 
+// AnySilent reports whether a member of the view is silent.
+func (c *Census) AnySilent() bool {
+	return slices.ContainsFunc(c.Members(), func(m snapshot.Member) bool { return m.State == snapshot.MemberSilent })
+}
+
 // Members returns the members in the order of their addresses.
 func (c *Census) Members() (list []snapshot.Member) {
 	c.mu.Lock()

@@ -1,0 +1,35 @@
+package membership_test
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"railyard/actors/grain"
+)
+
+// A member without a quorum expects no removal, and so keeps to RequestTimeoutTime.
+func TestCallWithoutADeadlineOutlastsTheRemovalOfItsOwner(t *testing.T) {
+	onSite(t, nil, func(s *site) {
+		s.Partition(2)
+		time.Sleep(300 * time.Millisecond)
+		began := time.Now()
+		var calls sync.WaitGroup
+		for id := range grains {
+			identity := fmt.Sprint(id*7919, "-cart")
+			calls.Go(func() {
+				home, err := grain.Ask[[]byte](s.t.Context(), s.Node(0).Node, s.clusters[0], identity, "cart", []byte("where"))
+				assert.NoError(s.t, err)
+				assert.Contains(s.t, []string{s.Node(0).Address(), s.Node(1).Address()}, string(home))
+			})
+			calls.Go(func() {
+				_, _ = grain.Ask[[]byte](s.t.Context(), s.Node(2).Node, s.clusters[2], identity, "cart", []byte("where"))
+				assert.Less(s.t, time.Since(began), 6*time.Second)
+			})
+		}
+		calls.Wait()
+	})
+}
