@@ -20,6 +20,9 @@ const firstWithMembership = "6a895bd4"
 
 // buildEarlier returns this package's member program, built with that release.
 func buildEarlier(t *testing.T) string {
+	if _, err := exec.LookPath("git"); err != nil {
+		t.Skip("it needs git, to build an earlier release; .ci/run --long lab runs it")
+	}
 	tree := t.TempDir()
 	dir := filepath.Join(tree, "test", "lab", "cluster")
 	run := func(in string, args ...string) {
