@@ -31,7 +31,8 @@ func isStop(typeName string) bool { return typeName == "actor.Stop" || typeName 
 // isHousekeeping reports whether messages of a type lose their purpose when this node's sessions end.
 func isHousekeeping(typeName string) bool {
 	switch typeName {
-	case watchType, "actor.Unwatch", outbound.TerminatedType, "actor.DeadLetterResponse", "remote.ActorPidRequest", "remote.ActorPidResponse":
+	case watchType, "actor.Unwatch", outbound.TerminatedType, "actor.DeadLetterResponse",
+		"remote.ActorPidRequest", "remote.ActorPidResponse":
 		return true
 	}
 	return isClusterHousekeeping(typeName)

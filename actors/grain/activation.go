@@ -50,8 +50,8 @@ func (a *activation) name() string { return a.actorID[len(placementID)+1:] }
 
 func (p *placement) start(c actor.Context, from caller, ask []string) {
 	id := from.GetClusterIdentity()
-	a := &activation{id: id, kind: p.kinds[id.GetKind()], actorID: placementID + "/" + id.GetIdentity() + protoactor.NextID(c.ActorSystem()),
-		began: time.Now(), callers: []caller{from}}
+	a := &activation{id: id, kind: p.kinds[id.GetKind()], began: time.Now(), callers: []caller{from},
+		actorID: placementID + "/" + id.GetIdentity() + protoactor.NextID(c.ActorSystem())}
 	p.grains[keyOf(id)] = a
 	p.byID[a.actorID] = a
 	go p.runStart(p.claims.current.ctx, c, a, ask)
