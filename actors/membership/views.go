@@ -15,15 +15,29 @@ type views struct {
 	latest chan cluster.Members
 }
 
-func newViews(c *cluster.Cluster, node *nodeapi.Views) *views {
-	v := &views{node: node, last: cluster.NewMemberSet(nil), latest: make(chan cluster.Members, 1)}
+func newViews(node *nodeapi.Views) *views {
 	node.Attach(nodeapi.FromProvider)
+	return &views{node: node, last: cluster.NewMemberSet(nil), latest: make(chan cluster.Members, 1)}
+}
+
+// feed gives protoactor's member list the views from now on. That list is read without a lock, so a view that exists already, as that
+// of a member which is a quorum by itself, is in it when feed returns.
+func (v *views) feed(c *cluster.Cluster) {
+	apply := func(members cluster.Members) { // the list calls member strategies, and without grain.Lookup the subscribers
+		_ = callback.Run(c.ActorSystem, "EventStream subscriber", func() { c.MemberList.UpdateClusterTopology(members) })
+	}
+	select {
+	case members, open := <-v.latest:
+		if open {
+			apply(members)
+		}
+	default:
+	}
 	go func() {
-		for members := range v.latest { // the member list calls member strategies, and without grain.Lookup the subscribers
-			_ = callback.Run(c.ActorSystem, "EventStream subscriber", func() { c.MemberList.UpdateClusterTopology(members) })
+		for members := range v.latest {
+			apply(members)
 		}
 	}()
-	return v
 }
 
 // publish gives a view to the node and its lookup, and leaves it for protoactor.
