@@ -126,3 +126,25 @@ func TestTheFirstFormatStillDecodes(t *testing.T) {
 		require.True(t, proto.Equal(want, got), "%v", got)
 	}
 }
+
+func TestRemovedMemberDoesNotHideANewcomer(t *testing.T) {
+	a, b, now := pair()
+	crashed, newcomer := testRoster("c:1", "C"), testRoster("d:1", "D")
+	a.meet(now, crashed)
+	b.meet(now, crashed)
+	for range 20 {
+		now = now.Add(time.Second / 2)
+		if ping := a.duePings(now)[b.address]; ping != nil { // it asks about the silent member
+			answer, _ := b.receive(now, ping)
+			a.receive(now, answer)
+		}
+		a.settle(now)
+	}
+	require.Len(t, a.view(), 2)
+	b.meet(now, newcomer)
+	newcomer.meet(now, b)
+	b.ping(now, newcomer, 0)
+	answer, _ := b.receive(now, a.greeting(now, b.address))
+	_, exchanges := a.receive(now, answer)
+	require.True(t, exchanges)
+}
