@@ -14,14 +14,14 @@ import (
 	"os"
 	"slices"
 
-	"railyard/test/model/both"
-	"railyard/test/model/core"
-	"railyard/test/model/credit"
-	"railyard/test/model/epoch"
 	"railyard/test/model/explore"
-	"railyard/test/model/large"
-	"railyard/test/model/presence"
-	"railyard/test/model/recall"
+	"railyard/test/model/internal/both"
+	"railyard/test/model/internal/core"
+	"railyard/test/model/internal/credit"
+	"railyard/test/model/internal/epoch"
+	"railyard/test/model/internal/large"
+	"railyard/test/model/internal/presence"
+	"railyard/test/model/internal/recall"
 )
 
 // designs are the models that have mutations.

@@ -8,7 +8,7 @@ import (
 
 	"railyard/internal/support/testenv"
 	"railyard/test/model/explore"
-	"railyard/test/model/presence"
+	"railyard/test/model/internal/presence"
 )
 
 // The rules hold, and each one that is left out is caught. RAILYARD_FULL walks all states.
