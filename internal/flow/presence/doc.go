@@ -21,8 +21,8 @@
 //     said goodbye.
 //   - A wait without a deadline has a reason that ends by itself: a session, or an attempt in progress.
 //
-// The package has no goroutine, lock or clock. Times are those of the node's monotonic clock, and positive. test/model/internal/presence checks
-// the invariants on every short sequence of events.
+// The package has no goroutine, lock or clock. Times are those of the node's monotonic clock, and positive.
+// test/model checks the invariants on every short sequence of events.
 //
 // Start reading at deadline.go.
 package presence
