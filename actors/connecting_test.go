@@ -20,7 +20,7 @@ func TestCallToAMalformedAddressEndsWithItsContext(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c := actorstest.New(t, 2)
 		peer := c.Node(1).Address()
-		for _, address := range []string{peer + "\n", " " + peer, peer + "," + peer} {
+		for _, address := range []string{peer + "\n", " " + peer, peer + "," + peer, peer + ",", peer + ", absent:1"} {
 			_, err := c.Node(0).Ask(within(t, time.Second), actor.NewPID(address, "any"), []byte{})
 			require.ErrorIs(t, err, rma.ErrNoRoute, "%q", address)
 			require.NotErrorIs(t, err, rma.ErrOutcomeUnknown)

@@ -51,7 +51,7 @@ func TestCallThatIsNotAllowedIsNotShed(t *testing.T) {
 		c := actorstest.New(t, 2, actorstest.Configure(func(_ int, cfg *actors.Config) {
 			cfg.Serializers = []actors.Serializer{codec}
 			cfg.Authorize = func(actors.Access) error {
-				time.Sleep(time.Second) // so the later calls wait
+				time.Sleep(time.Second) // virtual; it makes the later calls overdue while they wait for the decoder
 				return errors.New("no")
 			}
 		}))

@@ -45,7 +45,7 @@ type activation struct {
 	limit *time.Timer
 }
 
-// name returns that of its actor, as a child of the placement actor.
+// name returns the actor's ID without its parent's.
 func (a *activation) name() string { return a.actorID[len(placementID)+1:] }
 
 func (p *placement) start(c actor.Context, from caller, ask []string) {

@@ -15,7 +15,7 @@ import (
 func TestCallWithoutADeadlineOutlastsTheRemovalOfItsOwner(t *testing.T) {
 	onSite(t, nil, func(s *site) {
 		s.Partition(2)
-		time.Sleep(300 * time.Millisecond)
+		time.Sleep(300 * time.Millisecond) // virtual; a call that begins this early has used up its 5 s before the removal
 		began := time.Now()
 		var calls sync.WaitGroup
 		for id := range grains {

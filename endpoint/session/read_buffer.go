@@ -21,7 +21,7 @@ type bufferPool interface {
 
 // readBuffer holds headers, messages and small payloads between their arrival and their parsing. Large payloads mostly bypass it.
 //
-// Invariant: b[r:w] has arrived and is not parsed yet. Between two reads it has memory only if that is not empty, and never a ReadBuffer.
+// Invariant: b[r:w] has arrived and is not parsed yet. Between reads, b is nil unless bytes are unparsed, and large is nil.
 type readBuffer struct {
 	b    []byte
 	r, w int
