@@ -11,6 +11,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/endpoint"
 	"railyard/internal/support/bubble"
 	"railyard/rma"
 )
@@ -30,4 +31,23 @@ func TestCallToAMalformedAddressEndsWithItsContext(t *testing.T) {
 
 func TestFailFastContextPrintsItsParents(t *testing.T) {
 	require.Regexp(t, `^context.Background.WithValue\(`, fmt.Sprint(actors.FailFast(context.Background())))
+}
+
+func TestErrorOfABadAddressNamesItsCause(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := actorstest.New(t, 2)
+		node, peer := c.Node(0), c.Node(1).Address()
+
+		_, err := node.Connect(t.Context(), "")
+		require.EqualError(t, err, "connect: the address is empty")
+		require.ErrorIs(t, err, endpoint.ErrOwnAddress)
+
+		_, err = node.Connect(t.Context(), peer+",")
+		require.EqualError(t, err, "connect to "+peer+`,: "" is not of the form "host:port"`)
+		require.ErrorIs(t, err, endpoint.ErrConfig)
+
+		err = node.AddPeer(peer, "")
+		require.EqualError(t, err, `"" is not of the form "host:port"`)
+		require.ErrorIs(t, err, actors.ErrConfig)
+	})
 }

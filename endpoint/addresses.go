@@ -14,7 +14,7 @@ func (m *Manager) openBook() error {
 	m.book = locate.NewBook(MaxRoutes+len(m.cfg.Peers), 2*m.cfg.MaxPeers)
 	for _, addresses := range m.cfg.Peers {
 		if err := m.AddPeer(addresses...); err != nil {
-			return err
+			return fmt.Errorf("Config.Peers: %w", err)
 		}
 	}
 	return nil
@@ -33,7 +33,7 @@ func (m *Manager) AddPeer(addresses ...string) error {
 func (m *Manager) checkPeer(addresses []string) error {
 	custom := slices.ContainsFunc(m.cfg.Bindings, func(b rail.Binding) bool { return b.Kind != rail.KindTCP && b.Kind != rail.KindVerbs })
 	if err := locate.CheckAddresses(addresses, custom); err != nil {
-		return cause.Mark(fmt.Errorf("Config.Peers: %w", err), ErrConfig)
+		return cause.Mark(err, ErrConfig)
 	}
 	return nil
 }
