@@ -15,6 +15,10 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/actors/grain"
+	"railyard/actors/membership"
+	"railyard/discovery"
+	"railyard/internal/support/bubble"
 	"railyard/snapshot"
 )
 
@@ -124,5 +128,31 @@ func TestSnapshotShowsASilentMember(t *testing.T) {
 		s.Heal()
 		time.Sleep(5 * time.Second)
 		requireThird(snapshot.MemberUp, cut.Add(3*time.Second), time.Second)
+	})
+}
+
+// startProbe counts the members in protoactor's list at the moment when a provider has started.
+type startProbe struct {
+	cluster.ClusterProvider
+	members int
+}
+
+func (p *startProbe) StartMember(c *cluster.Cluster) error {
+	err := p.ClusterProvider.StartMember(c)
+	p.members = c.MemberList.Members().Len()
+	return err
+}
+
+// protoactor reads its list without a lock, so a later change would race with the application's first read.
+func TestLoneMemberIsListedWhenItsProviderHasStarted(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		var probe startProbe
+		actorstest.New(t, 1, actorstest.Setup(func(n *actorstest.Node) {
+			provider, err := membership.New(n.Node, membership.Config{Seeds: discovery.Static(n.Address()), Quorum: 1})
+			require.NoError(t, err)
+			probe.ClusterProvider = provider
+			cluster.New(n.System, cluster.Configure("shop", &probe, grain.Lookup(n.Node), actors.ClusterRemote(n.Node))).StartMember()
+		}))
+		require.Equal(t, 1, probe.members)
 	})
 }
