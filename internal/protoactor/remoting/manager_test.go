@@ -7,11 +7,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-//nolint:unused // only reflection reads the fields
 func TestAnotherLayoutOfTheManagerIsNoticed(t *testing.T) {
-	type manager struct{ endpointSub int }
-	_, err := findSubscription(reflect.TypeFor[struct{ endpointManager *manager }]())
+	_, err := findSubscription(reflect.TypeFor[struct{ endpointManager *struct{ endpointSub int } }]())
 	require.ErrorContains(t, err, "no field edpManager")
-	_, err = findSubscription(reflect.TypeFor[struct{ edpManager *manager }]())
+	_, err = findSubscription(reflect.TypeFor[struct{ edpManager *struct{ endpointSub int } }]())
 	require.ErrorContains(t, err, "no field endpointSub")
 }
