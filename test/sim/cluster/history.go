@@ -38,6 +38,7 @@ var profiles = map[string]profile{
 	"outages": {episodes: []func(*world){(*world).outage}},
 	"cuts":    {episodes: []func(*world){(*world).shortCut}},
 	"leaves":  {episodes: []func(*world){func(w *world) { w.leaveAmid(w.pick(w.nodes(true), 1)[0]) }}},
+	"restart": {episodes: []func(*world){(*world).restartAll}},
 	"polling": {episodes: []func(*world){(*world).planned, (*world).mixed, (*world).mixed}, polling: true},
 }
 
@@ -200,6 +201,21 @@ func (w *world) outage() {
 		w.start(absent[0])
 		w.awaitAgreement(timeout, w.nodes(true), w.size)
 	}
+}
+
+// restartAll stops every member and starts it again, after clients have ended, to which most of memberlist's gossip then goes. Only the
+// remaining client remembers the old processes, and it must soon list the new ones.
+func (w *world) restartAll() {
+	members := w.calm()
+	w.killTogether(w.visit())()
+	for _, i := range members {
+		_, _ = w.leave(i) // it may report what was in flight to the clients that were killed
+	}
+	time.Sleep(w.between(0, timeout))
+	for _, i := range members {
+		w.start(i)
+	}
+	w.awaitAgreement(timeout, members, w.size)
 }
 
 // awaitRemoval requires that the majority drops the failed members from its views in time.

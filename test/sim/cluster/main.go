@@ -31,7 +31,7 @@ func main() {
 	from := flag.Uint64("from", 1, "the first seed")
 	seeds := flag.Uint64("seeds", 100, "how many seeds to run")
 	name := flag.String("profile", "",
-		`"planned", "outages", "cuts" or "leaves" runs only such episodes; "polling" has a provider that polls`)
+		`"planned", "outages", "cuts" or "leaves" runs only such episodes; "restart" restarts all members; "polling" polls a registry`)
 	disthash := flag.Bool("disthash", false, "use protoactor's lookup")
 	members := flag.Int("members", 0, "run no seeds, but measure a cluster of this size")
 	testing.Init()
