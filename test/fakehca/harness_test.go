@@ -228,21 +228,31 @@ func (p *pair) roundTrip(key rma.Key, from, into []byte) {
 func (p *pair) awaitWrites(key rma.Key, data []byte, devices ...device) {
 	p.t.Helper()
 	for _, d := range devices {
-		written := d.since("written_bytes")
-		eventually(p.t, d.name()+" receives an RDMA write", func() bool {
-			require.NoError(p.t, p.Put(deadline(p.t), key, 0, data))
-			return written() > 0
-		})
+		p.repeatUntil(d.name()+" receives an RDMA write", d.since("written_bytes"), func() *rma.Op { return p.StartPut(key, 0, data) })
 	}
 }
 
 // awaitReads repeats a get until a device has read straight into its destination.
 func (p *pair) awaitReads(key rma.Key, into []byte, d device) {
 	p.t.Helper()
-	read := d.since("read_bytes")
-	eventually(p.t, d.name()+" reads in place", func() bool {
-		require.NoError(p.t, p.Get(deadline(p.t), key, 0, into))
-		return read() > 0
+	p.repeatUntil(d.name()+" reads in place", d.since("read_bytes"), func() *rma.Op { return p.StartGet(key, 0, into) })
+}
+
+// repeatUntil repeats a transfer until a counter is positive. It starts more and more of them at once, because a single one builds no
+// queue, and so may never leave the rail that seems fastest.
+func (p *pair) repeatUntil(what string, counter func() int64, start func() *rma.Op) {
+	p.t.Helper()
+	rounds := 0
+	eventually(p.t, what, func() bool {
+		ops := make([]*rma.Op, 1+rounds/20)
+		rounds++
+		for i := range ops {
+			ops[i] = start()
+		}
+		for _, op := range ops {
+			require.NoError(p.t, op.Wait(deadline(p.t)))
+		}
+		return counter() > 0
 	})
 }
 
