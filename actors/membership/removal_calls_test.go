@@ -33,3 +33,36 @@ func TestCallWithoutADeadlineOutlastsTheRemovalOfItsOwner(t *testing.T) {
 		calls.Wait()
 	})
 }
+
+// The heir of a grain removes its owner a second after the caller has. A call's first 5 s may end at any moment in between.
+func TestCallWithoutADeadlineOutlastsALaterRemovalAtTheHeir(t *testing.T) {
+	onSite(t, nil, func(s *site) {
+		s.Separate(0, 2)
+		time.Sleep(time.Second) // virtual, like the pauses below
+		s.Partition(2)
+		var calls sync.WaitGroup
+		for range 30 {
+			for id := range grains {
+				identity := fmt.Sprint(id*7919, "-cart")
+				calls.Go(func() {
+					home, err := grain.Ask[[]byte](s.t.Context(), s.Node(0).Node, s.clusters[0], identity, "cart", []byte("where"))
+					assert.NoError(s.t, err)
+					assert.Contains(s.t, []string{s.Node(0).Address(), s.Node(1).Address()}, string(home))
+				})
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+		calls.Wait()
+	})
+}
+
+func TestEarlierSilenceDoesNotProlongACall(t *testing.T) {
+	onSite(t, nil, func(s *site) {
+		s.Partition(2)
+		time.Sleep(10 * time.Second) // virtual; the member is removed meanwhile
+		began := time.Now()
+		_, err := grain.Ask[[]byte](s.t.Context(), s.Node(0).Node, s.clusters[0], "any", "unknown", []byte("where"))
+		assert.ErrorContains(s.t, err, "no member has this kind")
+		assert.Less(s.t, time.Since(began), 6*time.Second)
+	})
+}

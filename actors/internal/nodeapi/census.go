@@ -15,6 +15,8 @@ type Census struct {
 	mu      sync.Mutex
 	members map[string]*member // by ID
 	kinds   []*Kind
+	// lastSilence is the latest time at which a member was found silent.
+	lastSilence time.Time
 }
 
 // member has the times at which a member's states have begun. leaving and silent are zero if it is not in that state.
@@ -54,6 +56,9 @@ func (c *Census) SetLeaving(id string) {
 func (c *Census) SetSilent(since map[string]time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if len(since) > 0 {
+		c.lastSilence = time.Now()
+	}
 	for id, m := range c.members {
 		if since[id].IsZero() && !m.silent.IsZero() {
 			m.up = time.Now()
@@ -62,9 +67,11 @@ func (c *Census) SetSilent(since map[string]time.Time) {
 	}
 }
 
-// AnySilent reports whether a member of the view is silent.
-func (c *Census) AnySilent() bool {
-	return slices.ContainsFunc(c.Members(), func(m snapshot.Member) bool { return m.State == snapshot.MemberSilent })
+// SilenceSince reports whether a member has been silent at any moment since t, even if it has been removed by now.
+func (c *Census) SilenceSince(t time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.lastSilence.After(t)
 }
 
 // Members returns the members in the order of their addresses.
