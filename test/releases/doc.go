@@ -5,7 +5,7 @@
 //	go run ./test/releases --seeds 500
 //	go run ./test/releases --from 17 --seeds 1 -v --trace
 //	go run ./test/releases --subject v0.5.0
-//	go run ./test/releases --releases v0.2.0,v0.10.0
+//	go run ./test/releases --releases v0.2.0,v0.11.0
 //
 // Earlier releases, from v0.2.0 on, take part in two ways. In three programs of ten they are peers, whose own sends are not judged. In one
 // of ten, which has no faults, each group of flows may take at most half as long again as on the release alone, plus a second. The seed
@@ -19,7 +19,7 @@
 // It prints the figures of each cell.
 //
 //	go run ./test/releases --table . --short
-//	go run ./test/releases --table . --against v0.10.0
+//	go run ./test/releases --table . --against v0.11.0
 //	go run ./test/releases --table 'server/killed/runs-on$' --trace
 //
 // A cell's name is shape/trouble/end, which /documents, or /blip and /after-restart or /after-outage may follow:

@@ -18,14 +18,7 @@ type intention struct {
 }
 
 // intended lists the differences from the last release that do not fail the table.
-var intended = []intention{
-	{cells: "server/(stopped|restarted)/.*/documents", figure: judge.NeighborGap, release: "v0.10.0",
-		reason: "principle 5: the client's Shutdown finishes its workers' documents, which v0.10.0 lost. Meanwhile its whole burst " +
-			"of calls reaches the actor that the neighbor calls too, as in the cell without trouble"},
-	{cells: "splitter/hung/restarts-early/documents", figure: judge.Failed, release: "v0.10.0",
-		reason: "principle 5: Shutdown finishes the workers' documents, which v0.10.0 lost. The parser gets one more archive, " +
-			"whose parts for the hung peer are reported"},
-}
+var intended []intention
 
 func (i intention) excuses(c program.Cell, figure judge.Figure, release string) bool {
 	c.Past = program.NoPast
