@@ -181,6 +181,18 @@ func TestTLSDialerRefusesBadCertificates(t *testing.T) {
 }
 
 // During a rolling introduction of TLS, nodes that have it stay connected to those that do not yet.
+func TestTLSConfigThatAllowsRenegotiationConnects(t *testing.T) {
+	good := authority(t)
+	for _, mode := range []tls.RenegotiationSupport{tls.RenegotiateOnceAsClient, tls.RenegotiateFreelyAsClient} {
+		bd := newBed(t, rail.KindTCP, bedSpec{both: func(c *Config) {
+			c.TLS = nodeTLS(t, good, "127.0.0.1")
+			c.TLS.Renegotiation = mode
+		}})
+		require.True(t, bd.ab.hs.Encrypted())
+		bd.nobodyDown()
+	}
+}
+
 func TestOptionalTLSAllowsPlaintextPeers(t *testing.T) {
 	good := authority(t)
 	for name, has := range map[string][2]bool{"the dialer has it": {true, false}, "the acceptor has it": {false, true}} {

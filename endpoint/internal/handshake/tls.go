@@ -43,6 +43,8 @@ func Harden(cfg *tls.Config) (*tls.Config, error) {
 	c.MinVersion, c.MaxVersion, c.NextProtos = tls.VersionTLS13, 0, []string{alpnProtocol}
 	c.SessionTicketsDisabled, c.ClientSessionCache = true, nil
 	c.DynamicRecordSizingDisabled = true // full-size records from the start, since rails carry bulk data
+	// TLS 1.3 has no renegotiation, but crypto/tls exports no keying material if it is allowed.
+	c.Renegotiation = tls.RenegotiateNever
 	if c.ClientCAs == nil {
 		c.ClientCAs = c.RootCAs
 	}
