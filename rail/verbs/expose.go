@@ -137,6 +137,9 @@ func (c *Conn) complete(e *exposure, region *rma.Region) (retry <-chan struct{},
 		}
 		return r.ready, errNotYet
 	}
+	if errors.Is(r.err, errReadOnly) || r.err == nil && byWindow && !r.memory.allow(accessBindWindow) {
+		return nil, c.refuseReadOnly(region)
+	}
 	if r.err != nil {
 		return nil, r.err
 	}
@@ -168,6 +171,19 @@ func (c *Conn) complete(e *exposure, region *rma.Region) (retry <-chan struct{},
 		x.add(region, e)
 	}
 	return nil, nil
+}
+
+// refuseReadOnly returns the error with which a region is copied that needs a window and cannot have one. The session moves to a private
+// domain, where the registration itself has the key. It stays if that could exceed a limit, because its pooled buffers and other
+// regions, which are accessed in place now, might then be copied.
+func (c *Conn) refuseReadOnly(region *rma.Region) error {
+	switch {
+	case isSubregion(region):
+		return errReadOnly
+	case !c.domain.canPinAgain(region):
+		return fmt.Errorf("read-only memory needs a private protection domain: %w", ErrPinned)
+	}
+	return c.reconnectPrivately(region, errReadOnly)
 }
 
 func (e *exposure) closeWindows() {

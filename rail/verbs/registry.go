@@ -3,11 +3,13 @@
 package verbs
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"railyard/internal/base/mem"
@@ -105,7 +107,7 @@ func (d *domain) register(key registryKey, r *registration, forPeer bool) {
 	var err error
 	r.mapping, err = key.region.Map(func([]byte) (func(), error) {
 		r.memory, r.err = d.pin(key, forPeer)
-		if r.err != nil {
+		if r.err != nil && !errors.Is(r.err, errReadOnly) {
 			d.kind.counters.failures.Add(1)
 		}
 		return func() {
@@ -143,19 +145,48 @@ func (d *domain) pin(key registryKey, forPeer bool) (m memories, err error) {
 	if key.remote {
 		access = remoteAccess(key.region)
 	}
-	if d.windows {
-		access |= accessBindWindow
-	}
 	if !d.name.strictOrdering {
 		// Safe: data counts as visible only after a later completion on the same queue pair, which relaxed writes never trail.
 		access |= accessRelaxedOrdering
 	}
-	m, err = d.card.registerFresh(key.region.Bytes(), access, remoteAccess(key.region)&RemoteWrite != 0)
+	m, err = d.registerRegion(key.region, access, forPeer && !key.remote)
 	if err == nil {
 		counters.registrations.Add(1)
 		counters.pinned.Add(padding) // the card has added the size
 	}
 	return m, err
+}
+
+// registerRegion registers a region so that windows can be bound to it, if the domain has any. Linux refuses that for read-only memory,
+// because it pins such a registration as writable (ib_access_writable). That memory is registered without the right, unless the
+// registration is wanted for a window.
+func (d *domain) registerRegion(region *rma.Region, access Access, forWindow bool) (memories, error) {
+	buf, mustWrite := region.Bytes(), remoteAccess(region)&RemoteWrite != 0
+	if d.windows {
+		m, err := d.card.registerFresh(buf, access|accessBindWindow, mustWrite)
+		if mustWrite || !errors.Is(err, syscall.EFAULT) {
+			return m, err
+		}
+	}
+	if !forWindow {
+		return d.card.registerFresh(buf, access, mustWrite)
+	}
+	// One page tells read-only memory from memory that cannot be pinned at all, for which a reconnect would be of no use.
+	probe, err := d.card.registerFresh(buf[:1], access, false)
+	if err != nil {
+		return nil, err
+	}
+	return nil, cmp.Or(probe.release(), errReadOnly)
+}
+
+// canPinAgain reports whether the limits on pinned memory leave room for a private domain with a region, and with all that this
+// domain has registered.
+func (d *domain) canPinAgain(region *rma.Region) bool {
+	counters, more := &d.kind.counters, d.mapped.Load()+region.Len()
+	if limit := d.kind.cfg.MaxPinnedTotal; limit != 0 && counters.application.Load()+more > limit {
+		return false
+	}
+	return counters.pinned.Load()+more+sendBufferSize+receiveBufferSize <= memlockLimit()
 }
 
 // pagePadding returns by how many bytes the pages that b touches exceed it. Linux counts all those pages against RLIMIT_MEMLOCK, once

@@ -62,6 +62,7 @@ const (
 
 var (
 	errWindowSize  = fmt.Errorf("a memory window covers at most 2 GiB: %w", errors.ErrUnsupported)
+	errReadOnly    = fmt.Errorf("read-only memory cannot have a memory window: %w", errors.ErrUnsupported)
 	errBind        = errors.New("verbs: cannot bind a memory window")
 	errBindOverdue = errors.New("verbs: the HCA has not completed the bind of a memory window")
 )

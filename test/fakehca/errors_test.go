@@ -79,14 +79,6 @@ func TestErrnoIsReported(t *testing.T) {
 	}
 }
 
-// The writable registration fails with EFAULT, and a read-only one takes its place.
-func TestReadOnlyMemoryIsReadInPlace(t *testing.T) {
-	memory := mmap(t, -1, mib, unix.PROT_READ, unix.MAP_PRIVATE|unix.MAP_ANON)
-	p := connect(t, steady, 1)
-	p.awaitReads(p.b.register(t, memory, rma.RemoteRead).Key(), p.a.register(t, make([]byte, mib), rma.RemoteRead).Bytes(), 0)
-	require.Zero(t, p.b.Snapshot().RDMA.RegistrationFailures)
-}
-
 func TestProviderWithoutWindowsWritesWithoutAReconnect(t *testing.T) {
 	device(1).refuse(t, "alloc_mw", syscall.EOPNOTSUPP)
 	p := connect(t, steady, 1)

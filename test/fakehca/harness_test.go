@@ -194,6 +194,20 @@ func connectRails(t *testing.T, cfg actors.Config, near, far []rail.Binding) *pa
 	return p
 }
 
+// joinServer connects a new node on the devices to a server.
+func joinServer(t *testing.T, server *host, devices ...device) *pair {
+	var rails []rail.Binding
+	for _, d := range devices {
+		rails = append(rails, d.rail())
+	}
+	p := &pair{t: t, a: start(t, steady, rails...), b: server}
+	var err error
+	p.Endpoint, err = p.a.Connect(deadline(t), server.Address())
+	require.NoError(t, err)
+	p.awaitRails(len(devices))
+	return p
+}
+
 // awaitRails waits until so many rails are up and have answered a heartbeat.
 func (p *pair) awaitRails(want int) {
 	p.t.Helper()

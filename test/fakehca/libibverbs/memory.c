@@ -94,7 +94,8 @@ struct ibv_mr *ibv_reg_mr_iova2(struct ibv_pd *pd, void *memory, size_t length, 
 	if (length > (size_t)d->max_mr_size)
 		return fail(EINVAL);
 	// Only the first page is touched, so that tests can register more than the machine has.
-	if (writes && !writable((void *)(start - start % PAGE)))
+	// Linux pins memory as writable if a window may be bound to it (ib_access_writable).
+	if ((writes || access & IBV_ACCESS_MW_BIND) && !writable((void *)(start - start % PAGE)))
 		return fail(EFAULT);
 	int error = firmware(d, CALL_reg_mr);
 	if (error)
