@@ -16,6 +16,9 @@ func checkAccess(device string) error {
 		return err
 	}
 	return lib.withDevice(device, func(uintptr) error {
+		if err := checkProvider(device); err != nil {
+			return err
+		}
 		if file := deviceFile("/", device); file != "" {
 			return checkDeviceFile(device, file)
 		}

@@ -28,8 +28,10 @@ type Card struct {
 
 	pollCQ, arm, postSend, postReceive uintptr
 	allocWindow, freeWindow            uintptr
-	windows                            bool // the device announces type 2B memory windows
+	windows                            bool // the device announces type 2B memory windows, and the library binds them safely
 	quirks                             quirks
+	// polls is shared by polls, and held alone to take an asynchronous event. It is used only with quirks.eventsRacePolls.
+	polls sync.RWMutex
 
 	total *atomic.Uint64 // the pinned bytes of all of a Kind's devices; may be nil
 
@@ -67,8 +69,8 @@ func Open(port Port, limit uint64) (*Card, error) {
 	c.pollCQ, c.arm = word(c.context, contextPollCQ), word(c.context, contextArm)
 	c.postSend, c.postReceive = word(c.context, contextPostSend), word(c.context, contextPostRecv)
 	c.allocWindow, c.freeWindow = word(c.context, contextAllocWindow), word(c.context, contextFreeWindow)
-	c.windows = device.flags&deviceWindowsType2B != 0 && c.allocWindow != 0
 	c.quirks = quirksOf(port.Device, device.vendor)
+	c.windows = device.flags&deviceWindowsType2B != 0 && c.allocWindow != 0 && !c.quirks.noWindows
 	return c, nil
 }
 
@@ -91,6 +93,9 @@ func atOnce(n int32) uint8 { return uint8(min(max(n, 0), fetches)) }
 // openByName opens a device, if the library has a provider for it.
 func (l *library) openByName(name string) (context uintptr, err error) {
 	err = l.withDevice(name, func(device uintptr) (err error) {
+		if err := checkProvider(name); err != nil {
+			return err
+		}
 		context, err = pointer("ibv_open_device "+name, l.openDevice, device)
 		return err
 	})

@@ -14,8 +14,9 @@ type directRead struct {
 // maxDirectReads bounds the requests of one bracket.
 const maxDirectReads = 64
 
-// maxScatterToCQE is the longest read that mlx5 delivers inside its completion: 32 bytes, or 64 with MLX5_CQE_SIZE=128. The provider then
-// copies it to the request's address with the CPU, which crashes unless that address is a virtual one. Such reads go through a slot.
+// maxScatterToCQE is the longest read that mlx5 can deliver inside its completion: 32 bytes, or 64 with MLX5_CQE_SIZE=128. The provider
+// then copies it to the request's address with the CPU, which crashes unless that address is a virtual one. Linux does not enable that for
+// our queue pairs (see quirks), but no interface promises so, and such reads go through a slot.
 const maxScatterToCQE = 64
 
 // readDirect asks the link where the oldest offer goes. If that memory is registered, it reads the offer there, with those that follow

@@ -27,5 +27,5 @@
 //
 // For the lower layer read ports.go, card.go and queue.go. For the transport read kind.go, conn.go and wireup.go, then outbound.go,
 // write.go and read.go. Regions are in domain.go, registry.go, expose.go, window.go and pieces.go, and gets in offer.go, fetch.go and
-// direct.go. teardown.go says what proves that a queue pair has stopped, and quirks.go where drivers differ.
+// direct.go. teardown.go says what proves that a queue pair has stopped, and quirks.go where drivers and releases of the library differ.
 package verbs

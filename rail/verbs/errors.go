@@ -10,7 +10,7 @@ var (
 	ErrNoLibrary = errors.New("verbs: cannot load libibverbs.so.1 (install rdma-core; on Debian, libibverbs1 and ibverbs-providers)")
 	// ErrNoDevice means that the kernel has no such RDMA device.
 	ErrNoDevice = errors.New("verbs: no such RDMA device (load the driver; for Soft-RoCE: rdma link add rxe0 type rxe netdev eth0)")
-	// ErrNoProvider means that libibverbs has no driver for the device.
+	// ErrNoProvider means that libibverbs has no driver for the device, or only one that would corrupt memory.
 	ErrNoProvider = errors.New("verbs: no libibverbs provider for the device (on Debian, install ibverbs-providers)")
 	// ErrNoDeviceFile means that the device's file in /dev/infiniband is missing, or that the process may not open it.
 	ErrNoDeviceFile = errors.New("verbs: no access to the RDMA device file (in a container, pass it in with --device /dev/infiniband)")

@@ -121,6 +121,10 @@ func (e *events) wait() error {
 
 // take takes one event; false: there is none.
 func (e *events) take() bool {
+	if e.card.quirks.eventsRacePolls {
+		e.card.polls.Lock()
+		defer e.card.polls.Unlock()
+	}
 	lib := e.card.lib
 	r, _, _ := purego.SyscallN(lib.getAsync, e.card.context, uintptr(unsafe.Pointer(&e.next)))
 	if int32(r) != 0 {

@@ -22,7 +22,7 @@ var errFileMapping = fmt.Errorf("verbs: an HCA must not write to a shared mappin
 // checkDMAWritable returns an error unless an HCA may write to buf. DMA does not mark pages dirty, so what it writes to a shared
 // mapping of a disk file may never reach the disk, even after msync.
 func checkDMAWritable(buf []byte) error {
-	maps, err := os.Open("/proc/self/maps")
+	maps, err := os.Open(processMaps)
 	if err != nil {
 		return fmt.Errorf("%w (cannot rule that out: %w)", errFileMapping, err)
 	}

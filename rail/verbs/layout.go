@@ -135,6 +135,12 @@ type queueInit struct {
 	_          int32
 }
 
+// paddedQueueInit is followed by zeros, to beyond the size of struct ibv_qp_init_attr_ex.
+type paddedQueueInit struct {
+	queueInit
+	_ [128]byte
+}
+
 type route struct {
 	gid      GID
 	flow     uint32

@@ -64,7 +64,7 @@ func TestWritesWaitUntilTheQueuePairHasStopped(t *testing.T) {
 }
 
 func TestFailureThatTheDriverHidesIsReported(t *testing.T) {
-	for _, driver := range []string{"hns3", "mlx4_core"} {
+	for _, driver := range []string{"hns3", "mlx4_core", "idpf"} {
 		t.Run(driver, func(t *testing.T) {
 			device(1).drivenBy(t, driver)
 			device(1).set(t, "hides_errors", 1)

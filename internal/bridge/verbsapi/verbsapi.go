@@ -88,6 +88,10 @@ type Views interface {
 	// TestHCA returns how long the HCA of a *verbs.Conn has completed no request, and the length of the oldest. The time counts from the
 	// first call since the latest completion, which has a request posted if there is none. It is 0 if it is not known. TestHCA never waits.
 	TestHCA(rail.Conn) (silent time.Duration, oldest int)
+	// DescribeLibrary returns a line with the version of rdma-core, what is switched off on the devices of the verbs bindings to avoid its
+	// bugs, what that costs, and which version cures it. limited reports whether anything is. The text is empty without a verbs binding or
+	// without the library. It does not wait for a device's firmware.
+	DescribeLibrary([]rail.Binding) (text string, limited bool)
 }
 
 // Verbs is replaced by package verbs when it is initialized.
@@ -107,3 +111,6 @@ func (Absent) ProberOf(rail.Conn) Prober { return nil }
 
 // TestHCA returns zeros.
 func (Absent) TestHCA(rail.Conn) (silent time.Duration, oldest int) { return 0, 0 }
+
+// DescribeLibrary returns no text.
+func (Absent) DescribeLibrary([]rail.Binding) (text string, limited bool) { return "", false }

@@ -210,7 +210,18 @@ int ibv_query_port(struct ibv_context *c, uint8_t port, struct _compat_ibv_port_
 
 int ibv_get_async_event(struct ibv_context *c, struct ibv_async_event *event)
 {
-	return read(c->async_fd, event, sizeof *event) == sizeof *event ? 0 : -1;
+	if (read(c->async_fd, event, sizeof *event) != sizeof *event)
+		return -1;
+	lock();
+	if (device_of(c)->events_race && event->element.qp) {
+		((struct context *)c)->taking_event = true;
+		unlock();
+		usleep(5000);
+		lock();
+		((struct context *)c)->taking_event = false;
+	}
+	unlock();
+	return 0;
 }
 
 void ibv_ack_async_event(struct ibv_async_event *event) {}

@@ -8,6 +8,8 @@
 //   queue.c     queue pairs and completion queues, with short reads delivered inside the completion
 //   transfer.c  the thread that moves packets, and the stale data that a hung device delivers when it wakes up
 //
+// Like rdma-core, it tells its release only by the name of its file. Settings switch on the bugs of that release.
+//
 // One mutex, fabric_lock, guards all state. A misuse of the API aborts the process.
 #pragma once
 
@@ -26,6 +28,7 @@ enum {
 	MAX_DEPTH = 1 << 10,
 	MAX_INLINE = 256,
 	MAX_SCATTER = 64,
+	RING_SLOTS = 64, // of 64 bytes. Real rings have thousands, and so wrap less often
 };
 
 // The control calls, and the command of flush_commands. Each has the settings NAME.delay_us and NAME.errno, and the counter NAME.calls.
@@ -57,6 +60,13 @@ enum {
 	X(scatter_bytes)   /* the longest read that is delivered inside its completion */ \
 	X(bind_errno)      /* posting a bind fails with it */ \
 	X(window_tags)     /* after how many windows a recycled index repeats its key */ \
+	X(bind_overruns)   /* mlx5's bug efad77085: a bind that begins at the send ring's last slot but one writes past it, which aborts */ \
+	X(garbles_scatter) /* mlx5's 45184d2c8: a short read is copied from the wrong place of a completion of 128 bytes */ \
+	X(garbles_inline)  /* bnxt_re's 9558f227b and 61e41d061: inline data arrives damaged */ \
+	X(sends_overrun)   /* bnxt_re's 65197a494: a request in the second half of the send ring overwrites the receives, which aborts */ \
+	X(events_race)     /* bnxt_re's 3d65bd672: taking a queue pair's event changes lists without a lock, so a poll meanwhile aborts */ \
+	X(reads_past_attr) /* bnxt_re's 0cbb657e1: ibv_create_qp reads extended attributes, and aborts if it finds another object there */ \
+	X(inline_sends)    /* counter: requests with inline data */ \
 	X(written_bytes)   /* counter: RDMA writes that landed in this device's memory */ \
 	X(read_bytes)      /* counter: RDMA reads that landed in this device's registrations of application memory */ \
 	X(stale_bytes)     /* counter: data that is waiting for nic_hung to end */ \
@@ -105,6 +115,7 @@ struct context {
 	struct ibv_context ibv;
 	struct device *device;
 	int event_fd; // the write end of ibv.async_fd
+	bool taking_event; // see events_race
 	struct context *next;
 };
 
@@ -135,6 +146,8 @@ struct qp {
 	unsigned depth;
 	struct request sends[MAX_DEPTH];
 	unsigned send_head, send_tail;
+	unsigned slot; // of the send ring, at which the next request begins
+	bool signals_all;
 	struct {
 		uint64_t id;
 		struct ibv_sge sge;

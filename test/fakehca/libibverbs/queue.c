@@ -116,6 +116,7 @@ int poll_cq(struct ibv_cq *queue, int most, struct ibv_wc *wc)
 		usleep(1000);
 		lock();
 	}
+	require(!((struct context *)queue->context)->taking_event, "a poll races with an asynchronous event");
 	while (count < most && cq->head != cq->tail) {
 		struct completion *c = &cq->ring[cq->head++ % (2 * MAX_DEPTH)];
 		if (c->scatter_to)
@@ -153,7 +154,8 @@ void complete_send(struct qp *qp, enum ibv_wc_status status)
 	struct completion c = {.wc = {.wr_id = r->wr.wr_id, .status = status, .byte_len = r->sge.length}};
 	if (status == IBV_WC_SUCCESS && scatters_to_completion(qp, r)) {
 		c.scatter_to = (void *)r->sge.addr;
-		memcpy(c.data, r->data, r->sge.length);
+		if (!(qp->device->garbles_scatter && qp->signals_all)) // only then does Linux let the NIC scatter
+			memcpy(c.data, r->data, r->sge.length);
 	}
 	complete(qp, c);
 }
@@ -182,6 +184,8 @@ struct ibv_qp *ibv_create_qp(struct ibv_pd *pd, struct ibv_qp_init_attr *attr)
 	struct device *d = device_of(pd->context);
 	if (attr->cap.max_inline_data > d->max_inline || attr->cap.max_send_wr > MAX_DEPTH)
 		return fail(EINVAL);
+	for (size_t i = sizeof *attr; d->reads_past_attr && i < sizeof(struct ibv_qp_init_attr_ex); i++)
+		require(!((char *)attr)[i], "ibv_create_qp reads another object behind its attributes");
 	int error = firmware(d, CALL_create_qp);
 	if (error)
 		return fail(error);
@@ -190,6 +194,7 @@ struct ibv_qp *ibv_create_qp(struct ibv_pd *pd, struct ibv_qp_init_attr *attr)
 	qp->ibv = (struct ibv_qp){.context = pd->context, .pd = pd, .send_cq = attr->send_cq};
 	qp->device = d;
 	qp->depth = attr->cap.max_send_wr;
+	qp->signals_all = attr->sq_sig_all;
 	lock();
 	attr->cap.max_inline_data = d->max_inline;
 	for (int tries = 0; qps[++last_number % MAX_QPS]; tries++)
@@ -249,6 +254,21 @@ int ibv_destroy_qp(struct ibv_qp *queue)
 	return 0;
 }
 
+// take_slots advances the send ring. A bind takes three slots, and inline data lies in the ring behind 20 bytes of headers.
+static void take_slots(struct qp *qp, struct request *r)
+{
+	unsigned slots = 1;
+	if (r->wr.opcode == IBV_WR_BIND_MW) {
+		require(!qp->device->bind_overruns || qp->slot != RING_SLOTS - 2, "a bind has written past the send ring");
+		slots = 3;
+	} else if (r->wr.send_flags & IBV_SEND_INLINE) {
+		qp->device->inline_sends++;
+		slots = (20 + r->sge.length + 63) / 64;
+	}
+	require(!qp->device->sends_overrun || qp->slot < RING_SLOTS / 2, "a request has overwritten the receive queue");
+	qp->slot = (qp->slot + slots) % RING_SLOTS;
+}
+
 int post_send(struct ibv_qp *queue, struct ibv_send_wr *wr, struct ibv_send_wr **bad)
 {
 	struct qp *qp = (struct qp *)queue;
@@ -266,10 +286,14 @@ int post_send(struct ibv_qp *queue, struct ibv_send_wr *wr, struct ibv_send_wr *
 	if (wr->send_flags & IBV_SEND_INLINE) {
 		require(r.sge.length <= MAX_INLINE, "too much inline data");
 		memcpy(r.data, (void *)r.sge.addr, r.sge.length);
+		if (qp->device->garbles_inline && r.sge.length)
+			r.data[r.sge.length - 1] ^= 0x40;
 	}
 	lock_for_post(qp);
 	require(queue->state >= IBV_QPS_RTS, "a request is posted before the queue pair is connected");
 	require(qp->send_tail - qp->send_head < qp->depth, "send queue overrun");
+	require(qp->signals_all || wr->send_flags & IBV_SEND_SIGNALED, "a request asks for no completion");
+	take_slots(qp, &r);
 	qp->sends[qp->send_tail++ % MAX_DEPTH] = r;
 	flush_posted(qp);
 	pthread_cond_signal(&work_posted);
