@@ -5,6 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"railyard/internal/bridge/verbsapi"
 	"railyard/rail"
 	"railyard/rail/verbs"
 	"railyard/snapshot"
@@ -49,6 +50,16 @@ func (n *Node) bindings() []rail.Binding {
 		n.log.Warn("RDMA discovery skipped ports", zap.Int("usable", len(found)), zap.Error(skipped))
 	}
 	return withDiscovered(n.cfg.Rails, found)
+}
+
+// logRDMALibrary logs the version of rdma-core if there is a verbs rail, and warns if a feature is switched off because of it.
+func (n *Node) logRDMALibrary(bindings []rail.Binding) {
+	switch text, limited := verbsapi.Verbs.DescribeLibrary(bindings); {
+	case limited:
+		n.log.Warn("RDMA is limited to avoid bugs of its library", zap.String("library", text))
+	case text != "":
+		n.log.Info("RDMA library loaded", zap.String("library", text))
+	}
 }
 
 func withDiscovered(named, found []rail.Binding) []rail.Binding {
