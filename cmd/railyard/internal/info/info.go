@@ -90,6 +90,9 @@ func New(devices []rail.Device, rdma RDMA) Report {
 		r.Notes = append(r.Notes,
 			"RDMA ports are used only with rail.Verbs, --rail DEVICE/PORT or Config.RDMA.Discover")
 	}
+	if rdma.Version != "" {
+		r.Notes = append(r.Notes, "RDMA library: "+rdma.Version)
+	}
 	return r
 }
 

@@ -40,8 +40,14 @@ func TestPorts(t *testing.T) {
 	assert.Contains(t, r.RDMA[2].Why, verbs.ErrNoGID.Error())
 	assert.Empty(t, r.NoVerbs)
 	text := r.Text(80)
-	assert.Contains(t, text, "mlx5_0/1   active  RoCE  100 Gbit/s  eth0  yes\n    10.0.0.1\n")
-	assert.Contains(t, text, "mlx5_0/2   down    RoCE  unknown     -     no\n    mlx5_0/2 is DOWN: ")
+	assert.Contains(t, text, "mlx5_0/1   active  RoCE  100 Gbit/s  1     eth0  yes\n    10.0.0.1\n")
+	assert.Contains(t, text, "mlx5_0/2   down    RoCE  unknown     1     -     no\n    mlx5_0/2 is DOWN: ")
+}
+
+func TestTheLibraryIsNamed(t *testing.T) {
+	r := New(host, RDMA{Ports: rdma.Ports, Version: "rdma-core 44.0; nothing is switched off"})
+	assert.Contains(t, r.Text(80), "RDMA library: rdma-core 44.0; nothing is switched off\n")
+	assert.NotContains(t, New(host, RDMA{Library: verbs.ErrNoLibrary}).Text(80), "RDMA library")
 }
 
 func TestWhatIsMissingIsNamed(t *testing.T) {

@@ -42,11 +42,15 @@ func readWord(path string) string {
 	return strings.TrimSpace(string(b))
 }
 
-// numaOf gives the NUMA node that a card is at; -1: it is at none, or does not say.
-func numaOf(card string) int {
-	n, err := strconv.Atoi(readWord(filepath.Join("/sys/class/net", card, "device/numa_node")))
-	if err != nil {
-		return -1
+// numaOf returns the NUMA node of a NIC, or -1 if the kernel reports none.
+func numaOf(name string) int { return numaAt(filepath.Join("/sys/class/net", name, "device")) }
+
+// numaAt returns the NUMA node of a device in sysfs. A virtio NIC or a subfunction has that of its parent, a PCI function.
+func numaAt(device string) int {
+	for _, file := range []string{"/numa_node", "/../numa_node"} { // not joined, because device is a link
+		if n, err := strconv.Atoi(readWord(device + file)); err == nil {
+			return n
+		}
 	}
-	return n
+	return -1
 }

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"railyard/internal/bridge/verbsapi"
+	"railyard/rail"
 	"railyard/rail/verbs"
 )
 
@@ -17,6 +19,8 @@ type RDMA struct {
 	Ports            []verbs.Port
 	// Lacks says, by the name of a port, what it needs besides what sysfs shows: its device file, a provider, or an IPoIB address.
 	Lacks map[string]error
+	// Version names the release of rdma-core, and what is switched off to avoid its bugs. It is empty without the library.
+	Version string
 }
 
 // Port is one port of an RDMA device. The binding of its rail is rail.Verbs(Device, Port).
@@ -48,6 +52,7 @@ func lookRDMA() RDMA {
 		}
 		r.Lacks[p.String()] = errors.Join(access, address)
 	}
+	r.Version, _ = verbsapi.Verbs.DescribeLibrary([]rail.Binding{{Kind: rail.KindVerbs}}) // it names no device, and so stands for all
 	return r
 }
 
@@ -90,10 +95,10 @@ func (r RDMA) missing() string {
 // rdmaText is the part of the text about RDMA ports.
 func (r Report) rdmaText(b *strings.Builder, width int) {
 	if len(r.RDMA) > 0 {
-		rows := [][]string{{"rdma port", "state", "link", "speed", "NIC", "usable"}}
+		rows := [][]string{{"rdma port", "state", "link", "speed", "numa", "NIC", "usable"}}
 		for _, p := range r.RDMA {
 			rows = append(rows, []string{p.Device + "/" + strconv.Itoa(p.Port), strings.ToLower(p.State), p.Link, speed(p.SpeedBits),
-				orDash(p.Netdev), yesNo(p.Usable)})
+				number(p.NUMA >= 0, p.NUMA), orDash(p.Netdev), yesNo(p.Usable)})
 		}
 		lines := align(rows)
 		fmt.Fprintf(b, "\n%s\n", lines[0])

@@ -44,7 +44,7 @@ func TestOnTheStandIn(t *testing.T) {
 		lines   []string // regular expressions
 		result  error
 	}{
-		"sound device":      {"keeps_writing", 0, []string{"without a copy\nok    cancel", "ok    release", "ok    stop ", "ok    stopped peer"}, nil},
+		"sound device":      {"keeps_writing", 0, []string{"without a copy\nok    cancel", "ok    release", "ok    stop ", "ok    stopped peer", "ok    library +rdma-core 64.0; nothing", "ok    peer library +rdma-core 64.0; nothing"}, nil},
 		"slow firmware":     {"modify_qp.delay_us", 20_000, []string{`ok    fence .* here, and ([2-9]\d|\d{3})[.\d]*ms .* at the target`}, nil},
 		"needs its process": {"jitter_us", 0, []string{"FAIL  stopped peer .* disable the feature early-fences"}, ErrFailed},
 		"no windows":        {"alloc_mw.errno", int64(syscall.EOPNOTSUPP), []string{"ok    pool", "no safe memory windows"}, nil},

@@ -32,7 +32,7 @@ func TestTCPKeepsTheGuaranteesButDoesNotPassForRDMA(t *testing.T) {
 	err := Run(t.Context(), Options{To: serving(t, loopback...).Address(), Rails: loopback, Rounds: 5, Time: time.Millisecond}, &out)
 	require.ErrorIs(t, err, ErrFailed)
 	for _, line := range []string{"FAIL  rails", "ok    data", "ok    put", "ok    get", "ok    cancel", "ok    revoke", "FAIL  one-sided",
-		"FAIL  pool", "ok    release", "FAIL  stop ", "FAIL  fence", "FAIL  stopped peer"} {
+		"FAIL  pool", "ok    release", "FAIL  stop ", "FAIL  fence", "FAIL  stopped peer", "ok    peer library   none is in use"} {
 		require.Contains(t, out.String(), line)
 	}
 }
@@ -50,7 +50,7 @@ func TestTargetWithoutThePoolServiceIsSkippedInPart(t *testing.T) {
 	}()
 	var out strings.Builder
 	require.ErrorIs(t, Run(t.Context(), Options{To: node.Address(), Rails: loopback, Rounds: 1, Time: time.Millisecond}, &out), ErrFailed)
-	for _, line := range []string{"ok    revoke", "skip  pool", "skip  release", "skip  stop ", "skip  fence", "skip  stopped peer"} {
+	for _, line := range []string{"ok    revoke", "skip  pool", "skip  release", "skip  stop ", "skip  fence", "skip  stopped peer", "skip  peer library"} {
 		require.Contains(t, out.String(), line)
 	}
 }

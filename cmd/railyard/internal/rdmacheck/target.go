@@ -17,11 +17,12 @@ import (
 )
 
 // The target's memory is a region on the first service, and a buffer from a pool on the second. The third adds the timing of
-// requestStopQueue, and requestOpenElsewhere. Older releases lack the later ones.
+// requestStopQueue, and requestOpenElsewhere. The fourth only describes the target's library. Older releases lack the later ones.
 const (
 	service        = "rdma-check"
 	pooledService  = "rdma-check-pool"
 	silenceService = "rdma-check-silence"
+	libraryService = "rdma-check-library"
 )
 
 // The target's region has two halves. Operations that must not land aim at the upper one.
@@ -58,7 +59,7 @@ func Serve(node *actors.Node, rails []rail.Binding) (stop func(), err error) {
 		cancel()
 		serving.Wait()
 	}
-	for _, name := range []string{service, pooledService, silenceService} {
+	for _, name := range []string{service, pooledService, silenceService, libraryService} {
 		l, err := node.Listen(name)
 		if err != nil {
 			stop()
@@ -69,7 +70,7 @@ func Serve(node *actors.Node, rails []rail.Binding) (stop func(), err error) {
 			for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 				release := context.AfterFunc(ctx, func() { _ = conn.Close() })
 				t := target{node: node, rails: rails}
-				_ = t.answer(conn, name == pooledService) // the initiator reports the closed stream
+				_ = t.serve(name, conn) // the initiator reports the closed stream
 				release()
 				_ = conn.Close()
 			}
@@ -86,6 +87,14 @@ type target struct {
 	revoke func() error // ends the current key
 	queue  *bareQueue
 	owner  queueOwner
+}
+
+func (t *target) serve(service string, conn net.Conn) error {
+	if service == libraryService {
+		_, err := io.WriteString(conn, describeLibrary(t.rails))
+		return err
+	}
+	return t.answer(conn, service == pooledService)
 }
 
 func (t *target) answer(conn net.Conn, pooled bool) (err error) {
