@@ -60,21 +60,39 @@ func withImporters(t *testing.T, clients int, test func(t *testing.T, c *actorst
 
 func TestDecodingIsBoundedForAllPeersTogether(t *testing.T) {
 	const clients = 5
-	for size, later := range map[int]int{33 << 10: clients, 257 << 10: 2} { // a short one that takes so long is taken to wait for I/O
+	for size, kept := range map[int]time.Duration{33 << 10: 20 * time.Millisecond, 257 << 10: 52 * time.Millisecond} {
 		withImporters(t, clients, func(t *testing.T, c *actorstest.Cluster, codec *documentCodec) {
 			cpus := runtime.GOMAXPROCS(0) // the bubble may have lowered it
 			for i := range clients * cpus {
 				c.Node(1+i%clients).System.Root.Send(serving(c.Node(0), respond), make(document, size))
 			}
-			time.Sleep(15 * time.Millisecond)
+			time.Sleep(kept)
 			most, _ := codec.calls()
 			require.Equal(t, 2*cpus, most)
 			time.Sleep(900 * time.Millisecond)
 			most, _ = codec.calls()
-			require.Equal(t, later*cpus, most)
+			require.Equal(t, clients*cpus, most, "a decoder that takes so long is taken to wait for I/O")
 			time.Sleep(time.Minute)
 			_, order := codec.calls()
 			require.Len(t, order, clients*cpus)
+		})
+	}
+}
+
+func TestDocumentPassesMuchLongerOnesOfOtherPeers(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2)) // more places would need more than a window of documents
+	for short, long := range map[int]int{300 << 10: 2 << 20, 2 << 20: 9 << 20} {
+		withImporters(t, 3, func(t *testing.T, c *actorstest.Cluster, codec *documentCodec) {
+			places := 2 * runtime.GOMAXPROCS(0)
+			for i := range places {
+				c.Node(1+i%2).System.Root.Send(serving(c.Node(0), respond), make(document, long))
+			}
+			time.Sleep(100 * time.Millisecond)
+			c.Node(3).System.Root.Send(serving(c.Node(0), respond), make(document, short))
+			time.Sleep(50 * time.Millisecond)
+			most, _ := codec.calls()
+			require.Equal(t, places+1, most)
+			time.Sleep(10 * time.Minute)
 		})
 	}
 }
@@ -114,7 +132,9 @@ func TestPutBehindADocumentEndsWithoutEffect(t *testing.T) {
 		local, got := received[document](s.server)
 		to := s.server.PID(local.Id)
 		s.client.System.Root.Send(to, largeDocument(0))
-		requireNotRun(t, put(100*time.Millisecond, to, 1), rma.ErrCanceled)
+		err := put(100*time.Millisecond, to, 1)
+		requireNotRun(t, err, rma.ErrCanceled)
+		require.ErrorContains(t, err, "had not begun, because the actor that it notifies had earlier large messages to decode")
 		time.Sleep(2 * time.Second)
 		require.Len(t, got, 1)
 

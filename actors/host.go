@@ -124,6 +124,6 @@ func (h host) Marshal(pid rma.PID, message any) (*endpoint.Outgoing, error) {
 	if n.memory.Contains(o.Payload) { // the put keeps it, however small it is
 		o.Payload = append([]byte(nil), o.Payload...)
 	}
-	o.Receipt = n.requests.receiptFor(l.sender, target)
+	o.Receipt = n.requests.receiptFor(l, target)
 	return &o.Outgoing, nil
 }

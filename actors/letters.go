@@ -24,6 +24,8 @@ type letter struct {
 	header  actor.ReadonlyMessageHeader // nil or empty: none
 	message any
 	sender  *actor.PID // nil: none
+	// passed means that it is a request of this node, which an actor or a router here may have passed on.
+	passed bool
 }
 
 func letterOf(message any) letter {

@@ -16,6 +16,7 @@ import (
 	"railyard/endpoint"
 	"railyard/internal/base/cause"
 	"railyard/internal/base/peerclock"
+	"railyard/internal/protoactor"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -63,6 +64,7 @@ func (p *process) SendUserMessage(pid *actor.PID, message any) {
 		p.reportFailure(rma.Unknown(errors.New("the request was passed on, and then found no actor")))
 		return
 	}
+	l.passed = p.peer.node.requests.isOwn(l.sender) && (isCall(l.sender.Id) || !protoactor.InRequestFuture())
 	err := p.preparePlain(o, l)
 	if err == nil {
 		err = p.send(o, l.sender)
@@ -129,7 +131,7 @@ func (p *process) trySystem(l letter, receipt *endpoint.Receipt) error {
 
 // preparePlain is prepare for a plain Send: see Config.SendWait and Config.MaxOverflow.
 func (p *process) preparePlain(o *outgoing, l letter) error {
-	o.Receipt, o.Overflow = p.peer.node.requests.sending(l.sender, p), mustNotWait(l)
+	o.Receipt, o.Overflow = p.peer.node.requests.sending(l, p), mustNotWait(l)
 	o.Patient = !o.Overflow
 	return p.prepare(o, l)
 }
@@ -166,10 +168,11 @@ func (p *process) sendWithCredit(o *outgoing, sender *actor.PID) error {
 func (p *process) sendWithin(ctx context.Context, l letter) error {
 	o := takeOutgoing()
 	defer o.free()
+	l.passed = p.peer.node.requests.isOwn(l.sender)
 	if err := p.prepare(o, l); err != nil {
 		return err
 	}
-	o.Receipt, o.Patient = p.peer.node.requests.sending(l.sender, p), true
+	o.Receipt, o.Patient = p.peer.node.requests.sending(l, p), true
 	defer p.settled(true)
 	if err := p.peer.checkAvailable(ctx, o); err != nil {
 		return err
@@ -243,6 +246,9 @@ func (p *process) prepare(o *outgoing, l letter) error {
 		if err := o.setHeaders(codec.AppendHeaders(o.headers[:0], l.header)); err != nil {
 			return err
 		}
+	}
+	if l.passed {
+		_ = o.setHeaders(codec.AppendPassed(o.headers[:len(o.Headers)])) // headers at their limit go without the mark, as in older releases
 	}
 	if p.arrived != 0 && !l.system {
 		o.headers = latency.Stamp(o.headers[:len(o.Headers)], p.arrived)

@@ -7,11 +7,13 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/actors/internal/codec"
+	"railyard/actors/internal/latency"
 	"railyard/actors/internal/request"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
 	"railyard/internal/base/cause"
-	"railyard/internal/protoactor"
+	"railyard/internal/base/peerclock"
 	"railyard/internal/protoactor/local"
 )
 
@@ -21,18 +23,24 @@ var ErrOverloaded = request.ErrOverloaded
 
 // ShedAfter makes an actor refuse each call that has waited at its node for longer than d, so that it answers the others in time. The call
 // does not run, and fails with [ErrOverloaded] when its turn comes. Choose d well below the callers' deadline. A d that is not positive
-// turns this off. The wait for the decoding of other messages counts too.
+// turns this off.
 //
 //	props := actor.PropsFromProducer(newPrices, actors.ShedAfter(50*time.Millisecond))
+//
+// Time on the network does not count, nor does the actor's start, which includes a grain's ClusterInit. A large call that has waited for
+// longer than d behind the decoding of other calls to the actor is refused undecoded.
 //
 // A RequestFuture from another node is refused like a call. One from the same node always runs, since the node does not see when it is
 // sent. So do Send, Request, notifications, continuations of [Await], system messages, a PoisonPill and an actor.MessageBatch.
 //
+// A call is refused only if its caller learns of that. So it runs if another actor has answered it, or still has it, as behind a broadcast
+// router. A future that an actor on its own node has forwarded always runs, because that node cannot tell.
+//
 // The wait of a call that an actor has forwarded begins with that. Its refusal is an rma.ErrOutcomeUnknown, because the forwarder has run.
-// So is that of a call which a router on a third node has passed on.
+// So is that of a call which a router on a third node has passed on. If such a call is from v0.11.0 or earlier, it runs.
 //
 // A caller of v0.10.0 or earlier gets actor.ErrDeadLetter. A custom mailbox must have the field that [Mailbox] describes.
-func ShedAfter(d time.Duration) actor.PropsOption { return protoactor.WithWaitLimit(max(d, 0)) }
+func ShedAfter(d time.Duration) actor.PropsOption { return local.ShedAfter(max(d, 0)) }
 
 // overloadedTarget is the Target of the DeadLetterResponse that refuses a future. A future of any release takes that for a dead letter.
 const overloadedTarget = reservedPrefix + "overloaded"
@@ -44,17 +52,24 @@ func (recorder) Shed(system *actor.ActorSystem, id string) {
 	}
 }
 
-// shedUndecoded refuses a peer's own call that has waited too long for a decoder, and reports whether it has. Decoding it first would keep
-// the later ones waiting just as long.
-func (n *Node) shedUndecoded(from *endpoint.Endpoint, d *session.Delivery, waited time.Duration) bool {
+// sheddingDecoder reports whether a large message is a peer's own call to an actor that sheds.
+func (n *Node) sheddingDecoder(from *endpoint.Endpoint, d *session.Delivery) (local.Decoder, bool) {
 	id, sender := n.names.local(d.Target.S), n.senderOfDelivery(d)
 	if !isCall(sender.GetId()) || sender.GetAddress() != from.Address() || strings.HasPrefix(id, reservedPrefix) {
-		return false
+		return local.Decoder{}, false
 	}
 	process, _ := n.system.ProcessRegistry.GetLocal(id)
-	if limit := local.WaitLimit(process); limit == 0 || waited <= limit {
+	return local.DecoderOf(process)
+}
+
+// shedUndecoded refuses such a call unless it was passed on, and reports whether it has. Decoding it first would keep the later ones
+// waiting just as long.
+func (n *Node) shedUndecoded(from *endpoint.Endpoint, d *session.Delivery) bool {
+	headers, err := codec.ParseHeaders(latency.Unstamped(d.Headers), func(peerclock.Time) time.Duration { return 0 })
+	if _, passed := codec.TakePassed(headers); passed || err != nil {
 		return false
 	}
+	id, sender := n.names.local(d.Target.S), n.senderOfDelivery(d)
 	if err := n.authorize(Access{Peer: from.Address(), Target: id, Message: d.Type.S}); err != nil {
 		n.refuseSafely(from, d, err)
 		return true

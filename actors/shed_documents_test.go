@@ -2,6 +2,7 @@ package actors_test
 
 import (
 	"errors"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -65,5 +66,20 @@ func TestCallThatIsNotAllowedIsNotShed(t *testing.T) {
 		}
 		calls.Wait()
 		require.Zero(t, c.Node(1).Snapshot().Actors.Shed)
+	})
+}
+
+func TestIdleActorDoesNotShedCallsBehindOtherActorsDocuments(t *testing.T) {
+	withDocuments(t, 2, func(t *testing.T, s *documentSite) {
+		for range runtime.GOMAXPROCS(0) {
+			s.client.System.Root.Send(serving(s.server, respond), largeDocument(1))
+		}
+		time.Sleep(100 * time.Millisecond)
+		idle := s.server.System.Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
+			if _, ok := c.Message().(document); ok {
+				c.Respond(nil)
+			}
+		}, actors.ShedAfter(shedLimit)))
+		require.NoError(t, errorOf(s.client.Ask(within(t, time.Minute), s.server.PID(idle.GetId()), largeDocument(1))))
 	})
 }

@@ -291,3 +291,32 @@ func TestWhatFollowsAnAnswerIsNotShed(t *testing.T) {
 		require.Equal(t, []string{"slow", "copy", "notification", "slow", "notification", "slow"}, s.runs())
 	})
 }
+
+func TestTheWaitForAStartIsNoOverload(t *testing.T) {
+	withShedding(t, func(t *testing.T, s *shedding) {
+		s.pid = s.spawn(0, actor.PropsFromFunc(func(c actor.Context) {
+			if _, started := c.Message().(*actor.Started); started {
+				time.Sleep(4 * shedLimit)
+			}
+			s.receive(c)
+		}, actors.ShedAfter(shedLimit)))
+		require.NoError(t, s.ask(s.pid, "first"))
+		require.NoError(t, s.caller.Send(t.Context(), s.pid, []byte("panic")))
+		require.NoError(t, s.ask(s.pid, "after a restart"))
+		require.NoError(t, s.caller.Send(t.Context(), s.pid, []byte("panic")))
+		s.occupy()
+		requireRefused(t, s.ask(s.pid, "late"))
+	})
+}
+
+func TestAPassedRequestHasOnlyItsOwnHeaders(t *testing.T) {
+	withShedding(t, func(t *testing.T, s *shedding) {
+		worker := s.spawn(2, front(func(c actor.Context) {
+			c.Respond(fmt.Append(nil, c.MessageHeader().Length() == 0))
+		}))
+		gateway := s.caller.System.Root.Spawn(front(func(c actor.Context) { c.Forward(worker) }))
+		none, err := s.caller.System.Root.RequestFuture(gateway, []byte("no headers?"), time.Minute).Result()
+		require.NoError(t, err)
+		require.Equal(t, []byte("true"), none)
+	})
+}

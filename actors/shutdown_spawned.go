@@ -33,7 +33,7 @@ type undecodedMessages struct {
 	newest uint64
 }
 
-// endSpawning waits until the activator has served the requests that have arrived, unless one of its producers or subscribers may be the
+// endSpawning waits until the activator has served the requests that have arrived, unless one of its producers or subscribers is the
 // caller of Shutdown. If ctx has ended, a later step reports that.
 func (n *Node) endSpawning(ctx context.Context) *spawnedActors {
 	for ended := n.activator.End(); ; {
@@ -43,7 +43,7 @@ func (n *Node) endSpawning(ctx context.Context) *spawnedActors {
 		case <-ctx.Done():
 			return &spawnedActors{node: n}
 		case <-time.After(part(ctx, 4, callerStall) + time.Millisecond):
-			if n.ending.mayBeCallers(1) {
+			if n.ending.activators.Load() > 0 {
 				go n.poisonLatecomers(ended, n.activator.Children())
 				return &spawnedActors{node: n, ids: append(n.activator.Children(), spawn.ActivatorID), stuck: true}
 			}

@@ -17,7 +17,21 @@ import (
 // This file says what a caller was waiting for when its deadline passed. These errors are only text: what they describe is no result,
 // and must not change what errors.Is finds.
 
-var errUnfinished = errors.New("the transfer was still in progress")
+var (
+	errUnfinished      = errors.New("the transfer was still in progress")
+	errBehindDocuments = errors.New("the put had not begun, because the actor that it notifies had earlier large messages to decode")
+)
+
+// whyUnfinished describes an operation that has no result yet.
+func (e *Endpoint) whyUnfinished(o *operation) error {
+	why := errUnfinished
+	e.inspect(func() {
+		if o.s != nil && sessionapi.Of(e.s).AwaitsDecoding(o.s) {
+			why = errBehindDocuments
+		}
+	})
+	return why
+}
 
 // outage describes why nothing reaches the peer. It returns nil while a rail works.
 func (e *Endpoint) outage() error {

@@ -2,7 +2,6 @@ package grain
 
 import (
 	"context"
-	"reflect"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
@@ -32,10 +31,6 @@ func publishStops(c actor.Context) {
 // the gossip at once, and to the actor system's subscribers from another goroutine. The provider and the gossip must not have started.
 func (l *lookup) divertTopologies() error {
 	c, views := l.cluster, &l.hooks.Views
-	gossiping, err := protoactor.ClusterField[*cluster.Cluster](c.Gossip, "cluster")
-	if err != nil {
-		return err
-	}
 	latest := make(chan cluster.Members, 1)
 	system, config, private := *c.ActorSystem, *c.Config, *c
 	system.Root = system.Root.Copy().WithSenderMiddleware(l.delayFarewell)
@@ -57,8 +52,9 @@ func (l *lookup) divertTopologies() error {
 	}
 	private.ActorSystem = &system
 	private.Config = &config
-	reflect.ValueOf(c.MemberList).Elem().Set(reflect.ValueOf(cluster.NewMemberList(&private)).Elem()) // others may hold the pointer
-	*gossiping = &private
+	if err := protoactor.DivertCluster(&private, c.Gossip, c.MemberList, cluster.NewMemberList); err != nil {
+		return err
+	}
 	views.Attach(nodeapi.FromMemberList)
 	go announce(l.life, c.ActorSystem, latest)
 	return nil

@@ -99,13 +99,14 @@ func TestASpanShowsARefusal(t *testing.T) {
 		spans := tracetest.NewInMemoryExporter()
 		tracer := sdk.NewTracerProvider(sdk.WithSyncer(spans)).Tracer("test")
 		c := actorstest.New(t, 2, actorstest.Configure(func(_ int, c *actors.Config) { c.Tracer = tracing.New(nil).Operations(tracer) }))
-		slowStart := func(ctx actor.Context) {
-			if _, ok := ctx.Message().(*actor.Started); ok {
-				time.Sleep(time.Second)
+		slow := func(ctx actor.Context) {
+			if d, ok := ctx.Message().(time.Duration); ok {
+				time.Sleep(d)
 			}
 		}
-		_, err := c.Node(1).System.Root.SpawnNamed(actor.PropsFromFunc(slowStart, actors.ShedAfter(time.Millisecond)), "x")
+		busy, err := c.Node(1).System.Root.SpawnNamed(actor.PropsFromFunc(slow, actors.ShedAfter(time.Millisecond)), "x")
 		require.NoError(t, err)
+		c.Node(1).System.Root.Send(busy, time.Second)
 		ctx, root := tracer.Start(t.Context(), "root")
 		_, err = c.Node(0).Ask(ctx, c.Node(1).PID("x"), []byte("late"))
 		require.ErrorIs(t, err, actors.ErrOverloaded)

@@ -79,6 +79,17 @@ func (l *largeMessages) delayNotified(put *Op) bool {
 	return false
 }
 
+// AwaitsDecoding implements sessionapi.Session.
+func (v libraryView) AwaitsDecoding(op sessionapi.Op) bool {
+	put := op.(*Op)
+	for _, o := range v.s.large.sending {
+		if slices.Contains(o.message().followers, put.ID) {
+			return true
+		}
+	}
+	return false
+}
+
 // beginFollowers begins the puts that a large message has delayed. As in leaveWave, a session that is closed or closing begins nothing.
 func (t *operations) beginFollowers(large *Op) {
 	if t.s.closed != nil || t.s.large.unreadable {

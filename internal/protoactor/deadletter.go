@@ -48,10 +48,15 @@ func precede(events *eventstream.EventStream, f func(event any) any) {
 	subscriptions[0] = eventstream.NewEventStream().Subscribe(func(event any) { logAndAnswer(f(event)) })
 }
 
-// Wrapper returns the result of f for an event.
-type Wrapper func(f eventstream.Predicate, event any) bool
+// Wrapper decides what becomes of a subscriber's panic. It is not consulted while subscribers return, so it costs an event little.
+type Wrapper struct {
+	// Covers reports whether a panic about the event is recovered.
+	Covers func(event any) bool
+	// Report gets the result of recover, which is nil if the subscriber has ended its goroutine.
+	Report func(value any)
+}
 
-// WrapSubscribers makes the later subscriptions and their predicates run inside wrap. Each Publish first wraps those that are new.
+// WrapSubscribers applies wrap to the later subscriptions and their predicates. Each Publish first wraps those that are new.
 func WrapSubscribers(system *actor.ActorSystem, wrap Wrapper) {
 	events := system.EventStream
 	later := func() []*eventstream.Subscription { return (*stream.subscriptions.of(unsafe.Pointer(events)))[1:] }
@@ -72,17 +77,40 @@ func WrapSubscribers(system *actor.ActorSystem, wrap Wrapper) {
 
 // wrapped is a subscription's own handler, and its own predicate.
 type wrapped struct {
-	wrap               Wrapper
-	handler, predicate eventstream.Predicate
+	wrap      Wrapper
+	handler   eventstream.Handler
+	predicate eventstream.Predicate
 }
 
-func (w *wrapped) handle(event any)     { w.wrap(w.handler, event) }
-func (w *wrapped) wants(event any) bool { return w.wrap(w.predicate, event) }
+func (w *wrapped) handle(event any) {
+	returned := false
+	defer w.contain(event, &returned)
+	w.handler(event)
+	returned = true
+}
 
-var wrappedCode = reflect.ValueOf(new(wrapped).handle).Pointer()
+func (w *wrapped) wants(event any) (wanted bool) {
+	returned := false
+	defer w.contain(event, &returned)
+	wanted = w.predicate(event)
+	returned = true
+	return wanted
+}
+
+// contain is deferred.
+func (w *wrapped) contain(event any, returned *bool) {
+	if !*returned && w.wrap.Covers(event) {
+		w.wrap.Report(recover())
+	}
+}
+
+var wrappedCode = codeOf(new(eventstream.Handler(new(wrapped).handle)))
+
+// codeOf returns the first word of a function value, which is the address of its code.
+func codeOf(f *eventstream.Handler) uintptr { return *(*uintptr)(*wordOf(f)) }
 
 func isBare(s *eventstream.Subscription) bool {
-	return reflect.ValueOf(*stream.handler.of(unsafe.Pointer(s))).Pointer() != wrappedCode
+	return codeOf(stream.handler.of(unsafe.Pointer(s))) != wrappedCode
 }
 
 func wrapSubscription(s *eventstream.Subscription, wrap Wrapper) {
@@ -90,11 +118,7 @@ func wrapSubscription(s *eventstream.Subscription, wrap Wrapper) {
 		return
 	}
 	handler, predicate := stream.handler.of(unsafe.Pointer(s)), stream.predicate.of(unsafe.Pointer(s))
-	own := *handler
-	w := &wrapped{wrap: wrap, predicate: *predicate, handler: func(event any) bool {
-		own(event)
-		return true
-	}}
+	w := &wrapped{wrap, *handler, *predicate}
 	publish(wordOf(handler), *wordOf(new(w.handle)))
 	if w.predicate != nil {
 		publish(wordOf(predicate), *wordOf(new(w.wants)))

@@ -44,8 +44,8 @@ type Tap struct {
 	// One of these is set, depending on whether the actor has middleware or a decorator of its own.
 	decorate actor.ContextDecoratorFunc
 	send     actor.SenderFunc
-	// atStop, if set, becomes the receiver middleware when the actor is told to stop. Owner: the actor's goroutine.
-	atStop actor.ReceiverFunc
+	// guarded is set if the actor needs guardHandlers when it is told to stop. Owner: the actor's goroutine.
+	guarded bool
 
 	// Middleware is the actor's own sender middleware, or nil.
 	Middleware actor.SenderFunc
@@ -82,11 +82,16 @@ func Intercept(p *actor.ActorProcess, create func(*actor.ActorProcess) Hooks) (h
 	if c, ok := c.(*hooked); ok {
 		return c.tap().context.hooks, false
 	}
+	_, guarded := c.(*marked)
+	if guarded {
+		c = plainContext(wordsOf(&c).data)
+	}
 	l := &probed().context
 	if c == nil || wordsOf(&c).methods != l.methods || observe(wordOf(l.self.of(wordsOf(&c).data))) == nil || MailboxOf(p).Spawning() {
 		return nil, false
 	}
 	h = create(p)
+	h.Base().guarded = guarded
 	attach(h, c)
 	publish(&wordsOf(invoker).methods, hookedMethods)
 	return h, true
@@ -191,17 +196,23 @@ func (c *hooked) tap() *Tap {
 }
 
 // invoker returns the hooks, or else the context itself.
-func (c *hooked) invoker() (invoker actor.MessageInvoker) {
+func (c *hooked) invoker() actor.MessageInvoker {
 	if t := c.tap(); t != nil {
 		return t.entry
 	}
-	*wordsOf(&invoker) = words{probed().context.methods, unsafe.Pointer(c)}
+	return plainContext(unsafe.Pointer(c))
+}
+
+// plainContext returns an actor's context with protoactor's own methods.
+func plainContext(context unsafe.Pointer) (invoker actor.MessageInvoker) {
+	*wordsOf(&invoker) = words{probed().context.methods, context}
 	return invoker
 }
 
 func (c *hooked) InvokeSystemMessage(message any) {
-	if _, stop := message.(*actor.Stop); stop && c.tap() != nil && c.tap().atStop != nil {
-		*probed().context.receiver.of(unsafe.Pointer(&c.tap().props)) = c.tap().atStop
+	if _, stop := message.(*actor.Stop); stop && c.tap() != nil && c.tap().guarded {
+		c.tap().guarded = false
+		guardHandlers(c.tap().Context())
 	}
 	c.invoker().InvokeSystemMessage(message)
 }
@@ -237,7 +248,7 @@ func invokerIn(v reflect.Value, depth int) (found *actor.MessageInvoker) {
 	case !v.IsValid() || depth < 0:
 	case v.Type() == invokerType && v.CanAddr():
 		found = (*actor.MessageInvoker)(unsafe.Pointer(v.UnsafeAddr()))
-		if held := observeValue(found); wordsOf(&held).methods != hookedMethods && wordsOf(&held).methods != probed().context.methods {
+		if held := observeValue(found); !isContext(held) {
 			return invokerIn(reflect.ValueOf(held), depth)
 		}
 	case v.Kind() == reflect.Struct:
@@ -252,4 +263,10 @@ func invokerIn(v reflect.Value, depth int) (found *actor.MessageInvoker) {
 		return invokerIn(v.Elem(), depth-1)
 	}
 	return found
+}
+
+// isContext reports whether an invoker is an actor's context, under any methods.
+func isContext(invoker actor.MessageInvoker) bool {
+	methods := wordsOf(&invoker).methods
+	return methods == hookedMethods || methods == markedMethods || methods == probed().context.methods
 }

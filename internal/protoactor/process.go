@@ -14,6 +14,9 @@ func RunsActor(function string) bool {
 	return strings.HasPrefix(function, actorPackage+".(*actorContext).Invoke")
 }
 
+// RunsPool reports whether a function, named as in a stack trace, belongs to the actor that spawns a pool's routees.
+func RunsPool(function string) bool { return strings.Contains(function, "/router.(*poolRouterActor).") }
+
 // IsOwnType reports whether protoactor defines a type, or the one that it points to.
 func IsOwnType(t reflect.Type) bool {
 	if t.Kind() == reflect.Pointer {

@@ -10,22 +10,25 @@ import (
 // stateStopping is the first state of an actor's context in which it has begun to stop.
 const stateStopping = 2
 
+// CleanUp has what the guard needs from package local, which sets it when it is initialized.
+var CleanUp StopGuard
+
 // StopGuard runs the handlers of an actor that has begun to stop. Protoactor never finishes a stop in which one of them panics.
 type StopGuard struct {
-	// Follow attaches hooks to an actor, in its goroutine. It returns nil if it cannot.
-	Follow func(c actor.Context) *Tap
+	// Follow attaches hooks to an actor, in its goroutine.
+	Follow func(c actor.Context)
 	// Run calls handler, and recovers its panic.
 	Run func(c actor.Context, envelope *actor.MessageEnvelope, handler func())
 }
 
-// Apply returns a copy of props whose actors have the guard, as do their descendants. If a function of actor.WithOnInit panics, the name
-// of its actor is free again.
-func (g *StopGuard) Apply(props *actor.Props) *actor.Props {
+// GuardStops returns a copy of props whose actors have the guard, as do their descendants. If a function of actor.WithOnInit panics, the
+// name of its actor is free again.
+func GuardStops(props *actor.Props) *actor.Props {
 	guarded := *props
 	onInit := probed().context.onInit.of(unsafe.Pointer(&guarded))
 	inits := *onInit
 	*onInit = []func(actor.Context){func(c actor.Context) {
-		g.install(c)
+		installGuard(c)
 		returned := false
 		defer func() {
 			if !returned {
@@ -49,42 +52,89 @@ func Reproduce(props *actor.Props, around func(produce func() actor.Actor) actor
 	}
 }
 
-// install gives a new actor its own props, with the guard as the outermost receiver middleware. Middleware costs an envelope for each
-// message, so an actor that can have hooks goes without it from Started until Stop.
-func (g *StopGuard) install(c actor.Context) {
-	l, context := &probed().context, wordsOf(&c).data
-	props := unsafe.Pointer(new(**l.props.of(context)))
-	g.inherit(props)
-	receiver := l.receiver.of(props)
-	own, next := *receiver, *receiver
-	if next == nil {
-		next = actor.ReceiverContext.Receive
-	}
-	var guard actor.ReceiverFunc
-	guard = func(rc actor.ReceiverContext, envelope *actor.MessageEnvelope) {
-		if atomic.LoadInt32(l.state.of(context)) >= stateStopping {
-			g.Run(c, envelope, func() { next(rc, envelope) })
-			return
-		}
-		if _, started := envelope.Message.(*actor.Started); started {
-			publish(wordOf(receiver), *wordOf(&own)) // first, because the hooks copy the props
-			if t := g.Follow(c); t != nil {
-				t.atStop = guard
-				if own != nil { // hooks that came before Started, as a grain's do, have copied the guard
-					publish(wordOf(l.receiver.of(unsafe.Pointer(&t.props))), *wordOf(&own))
-				}
-			} else {
-				publish(wordOf(receiver), *wordOf(&guard))
+// installGuard has a new actor marked at its start. Hooks would more than double its memory, so it gets those only when it stops or
+// panics. An actor whose mailbox allows no hooks has the guard as middleware from its start.
+func installGuard(c actor.Context) {
+	ownProps(c, func(props unsafe.Pointer) {
+		inheritGuard(props)
+		aroundStarted(c, props, func(start func()) {
+			if !mark(c) {
+				defer guardHandlers(c)
 			}
-		}
-		next(rc, envelope)
-	}
-	*receiver = guard
-	publish(wordOf(l.props.of(context)), props)
+			start()
+		})
+	})
 }
 
-// inherit adds spawn middleware that applies the guard to each child.
-func (g *StopGuard) inherit(props unsafe.Pointer) {
+// mark makes the actor's mailbox call guardHandlers before each Stop, and reports whether that is possible.
+func mark(c actor.Context) bool {
+	process, _ := c.ActorSystem().ProcessRegistry.GetLocal(c.Self().Id)
+	p, isActor := process.(*actor.ActorProcess)
+	if !isActor {
+		return false
+	}
+	invoker := invokerOf(boxOf(p))
+	if invoker == nil {
+		return false
+	}
+	attaching.Lock()
+	defer attaching.Unlock()
+	held := observeValue(invoker)
+	if wordsOf(&held).data != wordsOf(&c).data {
+		return false
+	}
+	if h, ok := held.(*hooked); ok {
+		h.tap().guarded = true
+	} else {
+		publish(&wordsOf(invoker).methods, markedMethods)
+	}
+	return true
+}
+
+// guardHandlers makes the guard the actor's outermost receiver middleware. Call it in the actor's goroutine.
+func guardHandlers(c actor.Context) {
+	state := probed().context.state.of(wordsOf(&c).data)
+	own := *receiverOf(c)
+	setReceiver(c, func(rc actor.ReceiverContext, envelope *actor.MessageEnvelope) {
+		if atomic.LoadInt32(state) < stateStopping {
+			receive(own, rc, envelope)
+			return
+		}
+		CleanUp.Run(c, envelope, func() { receive(own, rc, envelope) })
+	})
+}
+
+// marked is the context of a guarded actor that has no hooks yet, under other methods.
+type marked struct{ _ unsafe.Pointer }
+
+var markedMethods = func() unsafe.Pointer {
+	invoker := actor.MessageInvoker(new(marked))
+	return wordsOf(&invoker).methods
+}()
+
+// withHooks attaches hooks, and returns what the mailbox calls from then on.
+func (c *marked) withHooks() actor.MessageInvoker {
+	CleanUp.Follow(plainContext(unsafe.Pointer(c)).(actor.Context))
+	return (*hooked)(c)
+}
+
+func (c *marked) InvokeSystemMessage(message any) {
+	if _, stop := message.(*actor.Stop); stop {
+		c.withHooks().InvokeSystemMessage(message)
+		return
+	}
+	plainContext(unsafe.Pointer(c)).InvokeSystemMessage(message)
+}
+
+func (c *marked) InvokeUserMessage(message any) {
+	plainContext(unsafe.Pointer(c)).InvokeUserMessage(message)
+}
+
+// EscalateFailure runs while the mailbox recovers, so the hooks can still log the panic's stack.
+func (c *marked) EscalateFailure(reason, message any) { c.withHooks().EscalateFailure(reason, message) }
+
+// inheritGuard adds spawn middleware that applies the guard to each child.
+func inheritGuard(props unsafe.Pointer) {
 	l := &probed().context
 	next := *l.spawning.of(props)
 	*l.spawning.of(props) = func(system *actor.ActorSystem, id string, child *actor.Props, by actor.SpawnerContext) (*actor.PID, error) {
@@ -95,6 +145,6 @@ func (g *StopGuard) inherit(props unsafe.Pointer) {
 		if spawn == nil {
 			spawn = actor.DefaultSpawner
 		}
-		return spawn(system, id, g.Apply(child), by)
+		return spawn(system, id, GuardStops(child), by)
 	}
 }

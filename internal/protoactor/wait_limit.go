@@ -15,16 +15,24 @@ type limited struct {
 }
 
 // WithWaitLimit sets the Tap.WaitLimit of the actors that are spawned from some props. Unlike middleware it costs a message nothing, and
-// the hooks know it before a request counts as received. The last such option applies.
-func WithWaitLimit(wait time.Duration) actor.PropsOption {
+// the hooks know it before a request counts as received. The last such option applies. Unless wait is 0, the actor calls started after
+// its first Started.
+func WithWaitLimit(wait time.Duration, started func(actor.Context)) actor.PropsOption {
 	return actor.WithOnInit(func(c actor.Context) {
-		l, context := &probed().context, wordsOf(&c).data
+		l := &probed().context
 		if reflect.TypeOf(c) != l.is || l.methods == nil { // Check reports a protoactor of another layout
 			return
 		}
-		props := unsafe.Pointer(new(**l.props.of(context)))
-		*l.dispatcher.of(props) = &limited{*l.dispatcher.of(props), wait}
-		publish(wordOf(l.props.of(context)), props)
+		ownProps(c, func(props unsafe.Pointer) {
+			*l.dispatcher.of(props) = &limited{*l.dispatcher.of(props), wait}
+			if wait == 0 {
+				return
+			}
+			aroundStarted(c, props, func(start func()) {
+				defer started(c)
+				start()
+			})
+		})
 	})
 }
 

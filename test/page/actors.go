@@ -45,12 +45,13 @@ func spawnActors(system *actor.ActorSystem, count int) error {
 
 // overload has an actor refuse a call.
 func overload(node *actors.Node, system *actor.ActorSystem) error {
-	slowStart := func(c actor.Context) {
-		if _, ok := c.Message().(*actor.Started); ok {
-			time.Sleep(time.Millisecond)
+	slow := func(c actor.Context) {
+		if d, ok := c.Message().(time.Duration); ok {
+			time.Sleep(d)
 		}
 	}
-	pid := system.Root.SpawnPrefix(actor.PropsFromFunc(slowStart, actors.ShedAfter(time.Nanosecond)), "prices<img src=x>")
+	pid := system.Root.SpawnPrefix(actor.PropsFromFunc(slow, actors.ShedAfter(time.Nanosecond)), "prices<img src=x>")
+	system.Root.Send(pid, time.Millisecond)
 	if _, err := node.Ask(context.Background(), pid, 1); !errors.Is(err, actors.ErrOverloaded) {
 		return fmt.Errorf("the call was not refused: %w", err)
 	}

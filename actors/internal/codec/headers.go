@@ -65,3 +65,23 @@ func ParseHeaders(b []byte, waited func(sent peerclock.Time) time.Duration) (map
 	}
 	return headers, nil
 }
+
+// passedHeader marks a request that an actor or a router on its caller's node has passed on. Its value is empty.
+const passedHeader = "railyard-passed"
+
+// AppendPassed adds that mark to encoded headers.
+func AppendPassed(b []byte) []byte {
+	return protowire.AppendString(protowire.AppendString(b, passedHeader), "")
+}
+
+// TakePassed removes the mark from a result of ParseHeaders, and reports whether that had it.
+func TakePassed(headers map[string]string) (rest map[string]string, passed bool) {
+	if _, passed = headers[passedHeader]; !passed {
+		return headers, false
+	}
+	delete(headers, passedHeader)
+	if len(headers) == 0 {
+		return nil, true
+	}
+	return headers, true
+}

@@ -9,7 +9,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/internal/base/cause"
-	"railyard/internal/base/peerclock"
 	"railyard/rma"
 )
 
@@ -46,16 +45,16 @@ type Request struct {
 	mu sync.Mutex
 	// Owner of the rest: mu.
 	ended   bool
-	answer  bool           // it has ended with a reply
-	givenUp bool           // its caller has ended it
-	ran     bool           // an actor has received a copy, or may have
-	copies  int32          // that may still lead to a reply
-	active  int32          // copies in a handler or a router
-	kept    int32          // copies whose handlers have returned without passing them on
-	passes  int32          // how often it has been passed on
-	homing  int32          // copies announced as returning to this node, less those that have arrived
-	cause   error          // why a copy was dropped; one with an unknown outcome takes precedence
-	queued  peerclock.Time // when the latest copy began to wait for an actor here; 0 if it may not be shed
+	answer  bool  // it has ended with a reply
+	givenUp bool  // its caller has ended it
+	ran     bool  // an actor has received a copy, or may have
+	copies  int32 // that may still lead to a reply
+	active  int32 // copies in a handler or a router
+	kept    int32 // copies whose handlers have returned without passing them on
+	passes  int32 // how often it has been passed on
+	homing  int32 // copies announced as returning to this node, less those that have arrived
+	cause   error // why a copy was dropped; one with an unknown outcome takes precedence
+	shed    shedding
 	legs    []leg
 	inline  [1]leg
 	left    []string // nodes that have dropped a copy whose announcement has not arrived yet
@@ -169,7 +168,7 @@ func (r *Request) Begin() (mark int32) {
 	r.update(func() {
 		r.ran, r.active, mark = true, r.active+1, r.passes
 		if r.copies == 1 { // the handler may name the caller as the sender of other messages, which have not waited
-			r.queued = 0
+			r.shed.queued = 0
 		}
 	})
 	return mark

@@ -37,7 +37,7 @@ type Courier[D any] interface {
 	// TakeSlow returns that slow message, once the owner is ready to decode it. It returns nil if the message has been declined
 	// meanwhile, or the session is closed. Next follows in either case.
 	TakeSlow() *D
-	// Arrived returns when the last of the messages from Next or TakeSlow had fully arrived.
+	// Arrived returns when the message from TakeSlow, and those before it, had fully arrived.
 	Arrived() time.Duration
 }
 

@@ -30,6 +30,8 @@ type Session interface {
 	CouriersBehind() bool
 	// Undecoded returns how many of this end's messages have arrived and await a decode ack, and whether nothing else is in flight.
 	Undecoded() (messages int, only bool)
+	// AwaitsDecoding reports whether a put has not begun because earlier messages to the actor that it notifies await a decode ack.
+	AwaitsDecoding(Op) bool
 	// HoldNewWork follows the peer's last call. Gets that have begun go on, puts that have more to send are canceled, and such large
 	// messages stop. Those messages, and all operations that have not begun, fail with a known outcome when the session ends.
 	HoldNewWork()

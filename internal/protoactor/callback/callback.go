@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/asynkron/protoactor-go/eventstream"
 
 	"railyard/internal/base/loglimit"
 	"railyard/internal/protoactor"
@@ -79,11 +78,15 @@ func raisedByLibrary() bool {
 // GuardSubscribers guards each present and future subscriber of the system's EventStream, whoever publishes. One that panics then fails no
 // supervisor or sender, and keeps the event from no other. The application's own events stay between its publishers and subscribers.
 func GuardSubscribers(system *actor.ActorSystem) {
-	protoactor.WrapSubscribers(system, func(f eventstream.Predicate, event any) (result bool) {
-		if t := reflect.TypeOf(event); t == nil || !protoactor.IsOwnType(t) && t.String() != "*actors.MessageUndelivered" {
-			return f(event)
-		}
-		_ = Run(system, "EventStream subscriber", func() { result = f(event) })
-		return result
+	protoactor.WrapSubscribers(system, protoactor.Wrapper{
+		Covers: func(event any) bool {
+			t := reflect.TypeOf(event)
+			return t != nil && (protoactor.IsOwnType(t) || t.String() == "*actors.MessageUndelivered")
+		},
+		Report: func(value any) {
+			if value != nil {
+				_ = Report(system, "EventStream subscriber", value)
+			}
+		},
 	})
 }

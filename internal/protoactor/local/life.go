@@ -28,6 +28,7 @@ type Life struct {
 	outbox   Outbox
 	pill     delayedPill
 	panics   panics
+	load     load
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
@@ -55,6 +56,12 @@ func follow(process actor.Process) *Life {
 		l.postSystem(protoactor.Continuation(nil, func() {}))
 	}
 	return l
+}
+
+// followSelf is follow for the actor in whose handler it is called.
+func followSelf(c actor.Context) *Life {
+	process, _ := c.ActorSystem().ProcessRegistry.GetLocal(c.Self().Id)
+	return follow(process)
 }
 
 func newLife(p *actor.ActorProcess) protoactor.Hooks {
@@ -150,6 +157,7 @@ func (l *Life) InvokeSystemMessage(message any) {
 	}
 	if !l.frozen.Load() {
 		l.Invoker.InvokeSystemMessage(message)
+		l.load.endStart()
 		l.checkStopped()
 	}
 }
@@ -189,7 +197,10 @@ func Gone(system *actor.ActorSystem, id string, p *actor.ActorProcess) bool {
 }
 
 // Restarted implements protoactor.Hooks.
-func (l *Life) Restarted() { l.endIncarnation() }
+func (l *Life) Restarted() {
+	l.load.beginStart()
+	l.endIncarnation()
+}
 
 func (l *Life) deadLetter(message any) {
 	l.System.DeadLetter.SendUserMessage(l.Self, message)

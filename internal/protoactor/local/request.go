@@ -21,12 +21,16 @@ type Request interface {
 	Pass()
 	Drop(cause error)
 	Queue(at peerclock.Time)
-	Overdue(now peerclock.Time, limit time.Duration) bool
-	Shed()
+	// Expect announces that the actor which gets the message next has that wait limit.
+	Expect(limit time.Duration)
+	Shed(queuedBefore peerclock.Time, by Shedder) bool
 	// Caller returns the caller's context while a router sends the request in the caller's goroutine, and otherwise nil. wait reports
 	// whether that goroutine may block.
 	Caller() (ctx context.Context, wait bool)
 }
+
+// Shedder is an actor that refuses requests.
+type Shedder = interface{ CountRefusal() }
 
 // Remote is implemented by the processes that stand for the actors of other nodes. They report on requests themselves.
 type Remote interface{ Remote() }
@@ -43,7 +47,7 @@ func requestOf(message any) Request {
 type Handover struct {
 	// To is the process that must get the message.
 	To actor.Process
-	// Followed means that the process is an actor that has a Life, so that no later message to it needs Hand.
+	// Followed means that the process is an actor that has a Life and no wait limit, so that no later message to it needs Hand.
 	Followed bool
 
 	routed Request
@@ -60,8 +64,11 @@ func Hand(system *actor.ActorSystem, id string, p actor.Process, message any) Ha
 	if protoactor.MailboxOf(p).Spawning() { // the sender could not wait for it
 		return Handover{To: system.DeadLetter}
 	}
-	if follow(p) != nil {
-		return Handover{To: p, Followed: true}
+	if l := follow(p); l != nil {
+		if l.WaitLimit > 0 {
+			request.Expect(l.WaitLimit)
+		}
+		return Handover{To: p, Followed: l.WaitLimit == 0}
 	}
 	if inner := actor.UnwrapEnvelopeMessage(message); protoactor.IsRouter(p) {
 		if protoactor.RouterStopping(p) {

@@ -34,21 +34,16 @@ func Spawn(parent actor.Context, props *actor.Props, name string) (pid *actor.PI
 
 // FinishStops returns a copy of props. If such an actor or a descendant panics once it has begun to stop, that is logged, and it stops all
 // the same.
-func FinishStops(props *actor.Props) *actor.Props { return stopGuard.Apply(props) }
+func FinishStops(props *actor.Props) *actor.Props { return protoactor.GuardStops(props) }
 
-var stopGuard = protoactor.StopGuard{
-	Follow: func(c actor.Context) *protoactor.Tap {
-		process, _ := c.ActorSystem().ProcessRegistry.GetLocal(c.Self().Id)
-		if l := follow(process); l != nil {
-			return l.Base()
-		}
-		return nil
-	},
-	Run: func(c actor.Context, envelope *actor.MessageEnvelope, handler func()) {
-		err := callback.Run(c.ActorSystem(), "clean-up", handler)
-		if request := requestOf(envelope); request != nil && err != nil {
-			request.Pass()
-			request.Drop(errActorEnded)
-		}
-	},
+func init() {
+	protoactor.CleanUp = protoactor.StopGuard{Follow: func(c actor.Context) { followSelf(c) }, Run: runCleanUp}
+}
+
+func runCleanUp(c actor.Context, envelope *actor.MessageEnvelope, handler func()) {
+	err := callback.Run(c.ActorSystem(), "clean-up", handler)
+	if request := requestOf(envelope); request != nil && err != nil {
+		request.Pass()
+		request.Drop(errActorEnded)
+	}
 }

@@ -1,0 +1,105 @@
+package actors
+
+import (
+	"sync"
+	"time"
+
+	"railyard/actors/internal/request"
+	"railyard/endpoint"
+	"railyard/endpoint/session"
+)
+
+// This file gets the permit that a node needs in order to refuse a request that was passed on. Package request has the rule.
+
+// The notices about a permit. Each has the request's ID in its sender, and a ticket as its number.
+const (
+	permitWantedType   = "railyard.PermitWanted"
+	permitGrantedType  = "railyard.PermitGranted"
+	permitReturnedType = "railyard.PermitReturned"
+)
+
+// permits has the requests in this node's mailboxes for which it has asked for a permit. It is safe for concurrent use.
+type permits struct {
+	mu         sync.Mutex
+	lastTicket uint64
+	wanted     map[uint64]*foreignRequest // by ticket
+}
+
+// Expect implements local.Request. A call of this node needs no permit.
+func (*call) Expect(time.Duration) {}
+
+// Expect implements local.Request. Most requests get their turn within half of the limit, and so cost no notices.
+func (f *foreignRequest) Expect(limit time.Duration) {
+	if f.IsShared() {
+		time.AfterFunc(limit/2, func() { f.peer.node.requests.permits.ask(f) })
+	}
+}
+
+// ask asks the caller's node for a permit if the request still waits, and returns that as soon as it waits no more.
+func (p *permits) ask(f *foreignRequest) {
+	if !f.NeedsPermit() {
+		return
+	}
+	ticket := p.add(f)
+	f.peer.notify(f.id, permitWantedType, detail{number: ticket})
+	check := func() {
+		if !f.NeedsPermit() && p.remove(ticket) && !f.Refused() {
+			f.peer.notify(f.id, permitReturnedType, detail{number: ticket})
+		}
+	}
+	f.Watch(check)
+	check()
+}
+
+func (p *permits) add(f *foreignRequest) (ticket uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.wanted == nil {
+		p.wanted = make(map[uint64]*foreignRequest)
+	}
+	p.lastTicket++
+	p.wanted[p.lastTicket] = f
+	return p.lastTicket
+}
+
+// remove gives up a permit, and reports whether it was still wanted.
+func (p *permits) remove(ticket uint64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	f := p.wanted[ticket]
+	if f != nil {
+		f.SetPermitted(false)
+		delete(p.wanted, ticket)
+	}
+	return f != nil
+}
+
+// accept takes a permit for the request with that ID, unless it has been returned already.
+func (p *permits) accept(id request.ID, ticket uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if f := p.wanted[ticket]; f != nil && id == (request.ID{Caller: f.peer.address, Name: f.id}) {
+		f.SetPermitted(true)
+	}
+}
+
+// receivePermit handles a notice about a permit, and reports whether the message was one.
+func (q *requests) receivePermit(from *endpoint.Endpoint, d *session.Delivery) bool {
+	kind := d.Type.S
+	if kind != permitWantedType && kind != permitGrantedType && kind != permitReturnedType {
+		return false
+	}
+	sender, ticket := q.node.senderOfDelivery(d), parseDetail(d.Payload).number
+	switch r := q.own(sender); {
+	case kind == permitGrantedType:
+		q.permits.accept(request.ID{Caller: from.Address(), Name: sender.GetId()}, ticket)
+	case r == nil:
+	case kind == permitReturnedType:
+		r.TakeBack(request.Permit{Holder: from, Ticket: ticket})
+	default:
+		r.Want(request.Permit{Holder: from, Ticket: ticket}, func() {
+			q.node.peer(from.Address()).notify(sender.Id, permitGrantedType, detail{number: ticket})
+		})
+	}
+	return true
+}
