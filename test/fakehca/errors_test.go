@@ -111,20 +111,28 @@ func TestMemoryThatCannotBePinnedIsCopiedAndCounted(t *testing.T) {
 	require.Zero(t, p.restarts())
 }
 
-// Root in a user namespace has CAP_IPC_LOCK, but the kernel holds it to RLIMIT_MEMLOCK. So it must leave half of that for connections.
-func TestMemlockLimitAppliesInAUserNamespace(t *testing.T) {
+// underMemlock runs the test again in a user namespace, with a limit on locked memory. It reports true in that child process.
+func underMemlock(t *testing.T, limit uint64) bool {
 	testenv.SkipIfEmulated(t, "clone cannot create a user namespace")
 	const inChild = "FAKEHCA_USER_NAMESPACE"
-	if os.Getenv(inChild) == "" {
-		root := []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getuid(), Size: 1}}
-		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
-		child.Env = append(os.Environ(), inChild+"=1")
-		child.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWUSER, UidMappings: root}
-		output, err := child.CombinedOutput()
-		require.NoError(t, err, "%s", output)
+	if os.Getenv(inChild) != "" {
+		require.NoError(t, unix.Setrlimit(unix.RLIMIT_MEMLOCK, &unix.Rlimit{Cur: limit, Max: limit}))
+		return true
+	}
+	root := []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getuid(), Size: 1}}
+	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+	child.Env = append(os.Environ(), inChild+"=1")
+	child.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWUSER, UidMappings: root}
+	output, err := child.CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	return false
+}
+
+// Root in a user namespace has CAP_IPC_LOCK, but the kernel holds it to RLIMIT_MEMLOCK. So it must leave half of that for connections.
+func TestMemlockLimitAppliesInAUserNamespace(t *testing.T) {
+	if !underMemlock(t, 64*kib) {
 		return
 	}
-	require.NoError(t, unix.Setrlimit(unix.RLIMIT_MEMLOCK, &unix.Rlimit{Cur: 64 * kib, Max: 64 * kib}))
 	p := connect(t, steady, 1)
 	key, source := p.b.register(t, make([]byte, mib), readWrite).Key(), p.a.register(t, make([]byte, mib), rma.RemoteRead).Bytes()
 	eventually(t, "the source is left unpinned", func() bool {

@@ -119,6 +119,21 @@ func TestReadOnlyMemoryDoesNotTakeThePoolsRoom(t *testing.T) {
 	require.Zero(t, p.restarts())
 }
 
+func TestReadOnlyMemoryBeyondMemlockCausesNoReconnect(t *testing.T) {
+	if !underMemlock(t, 64*kib) {
+		return
+	}
+	weights := readOnly(t, mib, 7)
+	p := connect(t, steady, 1)
+	key, into := p.b.register(t, weights, rma.RemoteRead).Key(), make([]byte, mib)
+	eventually(t, "the limit is named as the reason for copying", func() bool {
+		require.NoError(t, p.Get(deadline(t), key, 0, into))
+		require.Equal(t, weights, into)
+		require.Zero(t, p.restarts())
+		return p.b.Snapshot().RDMA.Copied.RegistrationFailed > 0
+	})
+}
+
 func TestReaderOfReadOnlyMemoryDisturbsNoOtherPeer(t *testing.T) {
 	weights := readOnly(t, mib, 7)
 	server := start(t, steady, device(1).rail(), device(3).rail())
