@@ -169,18 +169,28 @@ func (h *host) message(target string, payload []byte) *session.Message {
 	return &session.Message{Target: h.Intern(target), Type: h.Intern("bytes"), Payload: payload}
 }
 
-// newRequest returns the payload of a request whose reply calls answered.
-func (s *site) newRequest(size int, answered func()) []byte {
-	payload, caller := make([]byte, size), len(s.callers)
-	payload[0], payload[1], payload[2] = request, byte(caller), byte(caller>>8)
+// sized returns a message of size bytes that begins with head. A blank payload cannot hold that, so it then travels as the headers.
+func (h *host) sized(target string, head []byte, size int) *session.Message {
+	m := h.message(target, messageMemory(size))
+	if size >= blankMessage {
+		m.Headers = head
+	} else {
+		copy(m.Payload, head)
+	}
+	return m
+}
+
+// newRequest returns the first bytes of a request whose reply calls answered.
+func (s *site) newRequest(answered func()) []byte {
+	caller := len(s.callers)
 	s.callers = append(s.callers, answered)
-	return payload
+	return []byte{request, byte(caller), byte(caller >> 8)}
 }
 
 // caller returns an operation that sends a request and waits for the reply. As in flow control, a full window delays it.
 func (h *host) caller(target string, size int) func(done func()) {
 	var answered func()
-	m := h.message(target, h.site.newRequest(size, func() { answered() }))
+	m := h.sized(target, h.site.newRequest(func() { answered() }), size)
 	retry := &timer{clock: h.clock}
 	retry.fire = func() {
 		if !h.trySend(m) {
@@ -222,7 +232,7 @@ func (h *host) receive(payload []byte) {
 }
 
 func (h *host) flood(target string, size int) {
-	m, next := h.message(target, make([]byte, size)), &timer{clock: h.clock}
+	m, next := h.sized(target, []byte{plain, 0, 0}, size), &timer{clock: h.clock}
 	next.fire = h.site.unlessResting(func() {
 		for h.trySend(m) && !h.Ahead(m.Target) {
 		}

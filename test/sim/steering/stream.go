@@ -11,6 +11,17 @@ import (
 // blank is the source and the destination of every operation at a site. Its contents mean nothing, so they are never copied.
 var blank = make([]byte, 64<<20)
 
+// blankMessage is the size from which a message's payload is blank too.
+const blankMessage = 1 << 20
+
+// messageMemory is session.Config.Memory.
+func messageMemory(n int) []byte {
+	if n >= blankMessage {
+		return blank[:n]
+	}
+	return make([]byte, n)
+}
+
 func isBlank(b []byte) bool {
 	return uintptr(unsafe.Pointer(&b[0]))-uintptr(unsafe.Pointer(&blank[0])) < uintptr(len(blank))
 }

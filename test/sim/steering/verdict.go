@@ -14,6 +14,7 @@ import (
 const (
 	onTCP      = "plain TCP"
 	fewerRails = "fewer rails"
+	ideal      = "the ideal"
 )
 
 // verdict is the judgment of one phase of a seed.

@@ -1,0 +1,49 @@
+package main
+
+import (
+	"time"
+
+	"railyard/test/internal/steergen"
+)
+
+// The least share of the ideal that every load must get on NICs of one speed: up to eight of them, and more.
+const (
+	fewNICsFloor  = 0.85
+	manyNICsFloor = 0.8
+)
+
+// wideTransfers is how many transfers, one after the other, a measurement covers at least.
+const wideTransfers = 20
+
+// idealRate returns the bytes per second of a site's only load, if each transfer took as long as its bytes need on all NICs together,
+// plus a round trip and the wakeups of the goroutines on its way.
+func idealRate(s steergen.Site) float64 {
+	l, trip := s.Loads[0], s.RoundTrip()+3*wakeup
+	if l.Kind == steergen.Calls { // the actor's
+		trip += wakeup
+	}
+	return min(s.Rate(), l.Window()/(float64(l.Size)/s.Rate()+trip.Seconds()))
+}
+
+// playWide measures a site of steergen.NewWideSite.
+func playWide(s steergen.Site, verbose bool) []outcome {
+	window := seconds(wideTransfers * float64(s.Loads[0].Size) / idealRate(s))
+	return playSite(s, max(window, 20*time.Millisecond), verbose)
+}
+
+// judgeWide runs such a site, and compares it with the ideal.
+func judgeWide(s steergen.Site, verbose bool) verdict {
+	v := newVerdict(playWide(s, verbose)[0])
+	rate := v.Rates[direction(s.Loads[0])]
+	share := rate / idealRate(s)
+	v.note("%.2f Gbit/s", rate/steergen.Gbit)
+	v.rate(ideal, share)
+	if s.Name == "equal" {
+		floor := fewNICsFloor
+		if len(s.Rails) > 8 {
+			floor = manyNICsFloor
+		}
+		v.bound("floors", share >= floor)
+	}
+	return v
+}
