@@ -56,10 +56,10 @@ func TestASlowRDMALaneKeepsItsChunksReadable(t *testing.T) {
 	l.Rate = 1 << 20
 	s.activity.noteAwaited(time.Second)
 	reply := &Op{Kind: Serve, Data: make([]byte, 1<<20+pageSize)}
-	require.Less(t, g.chunkSizeFor(reply), uint64(minRDMARead), "a stream's chunks are short here")
+	require.Less(t, g.chunkSizeFor(reply, reply.unsentBytes()), uint64(minRDMARead), "a stream's chunks are short here")
 
 	g.oneSided = true
 	for reply.hasUnsent() {
-		require.GreaterOrEqual(t, reply.take(g.chunkSizeFor(reply)).n, uint64(minRDMARead))
+		require.GreaterOrEqual(t, reply.take(g.chunkSizeFor(reply, reply.unsentBytes())).n, uint64(minRDMARead))
 	}
 }

@@ -3,7 +3,7 @@ package session
 // Unsent bytes at which senders are advised to pause. They resume at a quarter and a half of these, so the writer never runs dry meanwhile.
 const (
 	maxUnwritten   = 1 << 20  // bytes of small messages in one channel
-	maxLargeUnsent = 16 << 20 // bytes of unacknowledged large messages
+	maxLargeUnsent = 16 << 20 // bytes of unacknowledged large messages, beyond those that fill the paths
 )
 
 // pacer advises senders to pause when they are far ahead of the network. The peer's window is sized for long paths, and a sender that
@@ -26,14 +26,14 @@ func (p *pacer) addLarge(target *Name, bytes int) {
 	p.byTarget[target.S] += uint64(bytes)
 }
 
-// removeLarge reports whether paused senders should be woken.
-func (p *pacer) removeLarge(target *Name, bytes int) (resume bool) {
+// removeLarge reports whether paused senders should be woken. Here and below, onPaths is the result of Session.largeOnPaths.
+func (p *pacer) removeLarge(target *Name, bytes int, onPaths uint64) (resume bool) {
 	p.largeBytes -= uint64(bytes)
 	p.byTarget[target.S] -= uint64(bytes)
 	if p.byTarget[target.S] == 0 {
 		delete(p.byTarget, target.S)
 	}
-	resume = p.pausedForLarge && p.largeBytes <= maxLargeUnsent/2
+	resume = p.pausedForLarge && p.largeBytes <= maxLargeUnsent/2+onPaths
 	p.pausedForLarge = p.pausedForLarge && !resume
 	return resume
 }
@@ -42,14 +42,14 @@ func (p *pacer) addUndecoded(bytes int)    { p.undecodedBytes += uint64(bytes) }
 func (p *pacer) removeUndecoded(bytes int) { p.undecodedBytes -= uint64(bytes) }
 
 // isHeavy reports whether there are too many large messages, and the target has at least half of an equal share of them.
-func (p *pacer) isHeavy(target *Name) bool {
-	return p.largeBytes > maxLargeUnsent && 2*p.byTarget[target.S]*uint64(len(p.byTarget)) >= p.largeBytes
+func (p *pacer) isHeavy(target *Name, onPaths uint64) bool {
+	return p.largeBytes > maxLargeUnsent+onPaths && 2*p.byTarget[target.S]*uint64(len(p.byTarget)) >= p.largeBytes
 }
 
 // pause reports whether a sender to the target, whose channel has so many unwritten bytes, should wait.
-func (p *pacer) pause(target *Name, unwritten int) bool {
+func (p *pacer) pause(target *Name, unwritten int, onPaths uint64) bool {
 	switch {
-	case p.isHeavy(target):
+	case p.isHeavy(target, onPaths):
 		p.pausedForLarge = true
 	case unwritten > maxUnwritten:
 		p.pausedForSmall = true
@@ -83,5 +83,19 @@ func (s *Session) Ahead(target *Name) bool {
 	if unwritten > maxUnwritten && s.lanes.home() == nil { // without a working lane, waiting would not help
 		unwritten = 0
 	}
-	return s.pacer.pause(target, unwritten)
+	return s.pacer.pause(target, unwritten, s.largeOnPaths())
+}
+
+// largeOnPaths returns the bytes of large messages that it takes to fill the paths. They put no sender ahead of the network.
+func (s *Session) largeOnPaths() uint64 {
+	if s.pacer.largeBytes <= maxLargeUnsent/2 { // they would not matter, and each small message asks
+		return 0
+	}
+	bytes := 0.0
+	for g := range s.lanes.live() {
+		if g.takesData() {
+			bytes += g.lane.Rate * (2 * g.lane.path.RoundTrip()).Seconds()
+		}
+	}
+	return uint64(bytes)
 }

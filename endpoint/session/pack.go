@@ -33,7 +33,7 @@ type pack struct {
 }
 
 // nextPack returns the operation's next chunk on g as a pack. Its size is 0 if the next piece must travel by itself.
-func (o *Op) nextPack(g *Generation) pack {
+func (o *Op) nextPack(g *Generation, limit uint64) pack {
 	next := o.nextUnsent()
 	pieces, skip := o.vector.from(next.at)
 	longest := g.longestPacked()
@@ -44,7 +44,7 @@ func (o *Op) nextPack(g *Generation) pack {
 	if o.Kind == Put {
 		entry = wire.RangeSize
 	}
-	room := int(min(g.chunkSizeFor(o), wire.MaxPack))
+	room := int(min(limit, wire.MaxPack))
 	count, size := 0, -skip
 	for count < len(pieces) && len(pieces[count].Data) <= longest && size < min(room-entry, int(next.n)) {
 		size += len(pieces[count].Data)
@@ -55,9 +55,9 @@ func (o *Op) nextPack(g *Generation) pack {
 }
 
 // addPack plans the next chunk of a vectored operation as a pack, and reports whether it could.
-func (p *writePlan) addPack(o *Op) bool {
+func (p *writePlan) addPack(o *Op, size uint64) bool {
 	g := p.g
-	k := o.nextPack(g)
+	k := o.nextPack(g, size)
 	if k.size == 0 {
 		return false
 	}

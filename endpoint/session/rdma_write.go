@@ -227,13 +227,13 @@ func (p *writePlan) chooseTransfer(o *Op) (transfer, *remoteKey) {
 }
 
 // addRDMAWrite plans the operation's next chunk as an RDMA write and its Placed frame.
-func (p *writePlan) addRDMAWrite(o *Op, key *remoteKey) {
+func (p *writePlan) addRDMAWrite(o *Op, size uint64, key *remoteKey) {
 	g := p.g
 	position := o.nextUnsent().at
 	source, base := o.memoryAt(position)
 	address := key.address + base + position
 	piece := key.pieceAt(address)
-	chunk := o.take(min(g.chunkSizeFor(o), piece.End()-address))
+	chunk := o.take(min(size, piece.End()-address))
 	p.out.AddPlace(rma.Place{Source: source[:chunk.n:chunk.n], Address: address, Key: piece.Key,
 		At: p.out.Size() + len(p.scratch) - p.flushed})
 	p.setScratch((&wire.Placed{Op: o.ID, Region: o.Region, Base: base, Total: uint64(o.size()),

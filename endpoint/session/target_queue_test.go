@@ -44,7 +44,7 @@ func (q targetQueues) take() *planned {
 func (q targetQueues) finishNext() *Op {
 	e := q.take()
 	q.g.queue.bulk.noteWritten(e)
-	q.s.pacer.removeLarge(e.op.message().placeholder.target, e.op.size())
+	q.s.pacer.removeLarge(e.op.message().placeholder.target, e.op.size(), 0)
 	q.s.large.leaveTargetQueue(e.op)
 	return e.op
 }

@@ -47,6 +47,8 @@ type Session interface {
 	MarkBackground(Op)
 	// MarkSaturated marks a put of a stream that keeps its window full. It needs no lock.
 	MarkSaturated(Op)
+	// UseCPU makes the session count its writes with those of the node's other sessions. It precedes the first lane.
+	UseCPU(*CPU)
 	// Answered reports whether the peer has replied to a ping on a generation.
 	Answered(Generation) bool
 	// SplitKey gives the keys of a region that is exposed in several pieces. Generation.Mapped follows, under the same lock. It needs the

@@ -26,6 +26,7 @@ type Scheduler struct {
 	traffic  uint64 // bytes of application data in both directions
 	sent     uint64 // and ours alone
 	next     time.Duration
+	fast     fastCarriers
 
 	home     *Path
 	peerHome *Path

@@ -29,7 +29,7 @@ var getMutants = []mutant{
 	{name: "early-result-after-padding", rule: "17", profile: "gets", bug: "success is reported early for a reply that contains zeros",
 		edits: []edit{{getFile, `o.hasUnsent() || o.padded() {`, `o.hasUnsent() || o.padded() && !«on» {`}}},
 	{name: "early-result-then-zeros", rule: "17", profile: "gets", bug: "a chunk that is sent again after the result is not copied first",
-		edits: []edit{{stripeFile, `if o.reply == replyEarly {`, `if o.reply == replyEarly && !«on» {`}}},
+		edits: []edit{{divisionFile, `if o.reply == replyEarly {`, `if o.reply == replyEarly && !«on» {`}}},
 	{name: "early-result-is-last", rule: "17", profile: "gets", bug: "a reply that fails after its early result does not report that",
 		edits: []edit{{getFile, `o.reply == replyEarly) && o.err() == nil`, `o.reply == replyEarly) && (o.err() == nil || «on» && o.reply == replyEarly)`}}},
 	{name: "get-ends-without-verdict", rule: "17", profile: "gets", bug: "a get ends with its last byte",

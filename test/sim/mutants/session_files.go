@@ -16,7 +16,7 @@ const (
 	faultFile       = "endpoint/session/fault.go"
 	framesFile      = "endpoint/session/frames.go"
 	getFile         = "endpoint/session/get.go"
-	stripeFile      = "endpoint/session/stripe.go"
+	divisionFile    = "endpoint/session/division.go"
 	groupFile       = "endpoint/session/group.go"
 	handshakeFile   = "endpoint/session/handshake.go"
 	inboxFile       = "endpoint/session/inbox.go"

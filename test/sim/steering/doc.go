@@ -6,6 +6,9 @@
 // starve. The other seeds are slow networks, whose rails have a random rate, delay, loss, queue and competing load, and change twice
 // (world.go). They must do as well as their best rail alone. Every seed's total is also compared with the last release.
 //
+// With -networks wide, two hosts have 2 to 16 NICs, of one speed or of two, and 1, 2 or 8 large transfers open (wide.go). They are compared
+// with the ideal: each transfer takes as long as its bytes need on all NICs together, plus a round trip.
+//
 // The nodes are real sessions with the real scheduler and failure detector, on a virtual clock. Below them is a packet-level model of
 // Linux's TCP (tcp.go) and of queues (link.go). Handshakes, flow control above the session and the CPU are not modeled.
 //
@@ -14,6 +17,7 @@
 //	go run ./test/sim/steering -cache bin/steering              keep the releases' results for the next run
 //	go run ./test/sim/steering -networks opposing               sites with bulk in both directions
 //	go run ./test/sim/steering -networks shared                 racks and asymmetric lines
+//	go run ./test/sim/steering -networks wide                   few open transfers on many NICs
 //	go run ./test/sim/steering -networks slow -load bulk        bulk on slow networks only
 //	go run ./test/sim/steering -release 6ff5089a -against ''    judge an earlier release
 //

@@ -6,7 +6,7 @@ import (
 	"railyard/test/internal/steergen"
 )
 
-// The least share of the ideal that every load must get on NICs of one speed: up to eight of them, and more.
+// The least share of the ideal that one open transfer must get on NICs of one speed: up to eight of them, and more.
 const (
 	fewNICsFloor  = 0.85
 	manyNICsFloor = 0.8
@@ -38,12 +38,21 @@ func judgeWide(s steergen.Site, verbose bool) verdict {
 	share := rate / idealRate(s)
 	v.note("%.2f Gbit/s", rate/steergen.Gbit)
 	v.rate(ideal, share)
-	if s.Name == "equal" {
-		floor := fewNICsFloor
-		if len(s.Rails) > 8 {
-			floor = manyNICsFloor
-		}
+	if floor := wideFloor(s); floor > 0 {
 		v.bound("floors", share >= floor)
 	}
 	return v
+}
+
+// wideFloor returns the least share of the ideal that a site must get, or 0 if only the rule for a run of seeds applies.
+func wideFloor(s steergen.Site) float64 {
+	switch l := s.Loads[0]; {
+	case s.Name != "equal" || l.Depth > 1:
+		return 0
+	case len(s.Rails) <= 8:
+		return fewNICsFloor
+	case l.Kind == steergen.Streams || l.Kind == steergen.Flood: // their windows hold little more than these paths do
+		return 0
+	}
+	return manyNICsFloor
 }

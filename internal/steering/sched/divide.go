@@ -1,0 +1,77 @@
+package sched
+
+import "math"
+
+// fastCarriers describes the carriers that are not clearly slower than the fastest. Prices are in seconds per byte.
+type fastCarriers struct{ leastPrice, meanPrice float64 }
+
+func newFastCarriers(carriers []*Path) fastCarriers {
+	f := fastCarriers{leastPrice: math.Inf(1)}
+	for _, p := range carriers {
+		f.leastPrice = min(f.leastPrice, p.perByte)
+	}
+	count := 0.0
+	for _, p := range carriers {
+		if f.includes(p.perByte) {
+			count++
+			f.meanPrice += (p.perByte - f.meanPrice) / count
+		}
+	}
+	return f
+}
+
+func (f fastCarriers) includes(price float64) bool { return price < f.leastPrice*clearGain }
+
+// Outlook says how a carrier would deliver more bulk data: at Rate bytes per second, from Start on. That is in seconds, as Path.Finish
+// counts them, and is infinite if the carrier takes nothing now.
+type Outlook struct{ Start, Rate float64 }
+
+// Outlook returns the carrier's outlook behind its backlog and so many further bytes. full says that it may have no more in flight.
+//
+// Rates are noisy, and a transfer ends with its slowest part. So the carriers that are not clearly slower than the fastest count with their
+// mean rate, or with less if a queue has shown that.
+// A full carrier counts with the rate that it has shown: no more data can test a guess that it is faster.
+func (p *Path) Outlook(further uint64, full bool) Outlook {
+	backlog := p.backlog()
+	price := p.price(backlog)
+	if fast := p.s.fast; fast.includes(price) && (price < fast.meanPrice || !p.rate.limit) {
+		price = fast.meanPrice
+	}
+	if shown := max(p.rate.value, p.BurstRate()); full && shown > 0 {
+		price = max(price, 1/shown)
+	}
+	if p.exhausted() {
+		return Outlook{Start: math.Inf(1), Rate: 1 / price}
+	}
+	return Outlook{Start: float64(backlog+further)*price + p.delay, Rate: 1 / price}
+}
+
+// Finish returns when n bytes would be delivered.
+func (o Outlook) Finish(n uint64) float64 { return o.Start + float64(n)/o.Rate }
+
+// By returns the bytes that would be delivered by a time.
+func (o Outlook) By(t float64) float64 {
+	if t <= o.Start {
+		return 0
+	}
+	return (t - o.Start) * o.Rate
+}
+
+// Together returns when some carriers would have delivered n bytes, if those were divided so that all that take part finish at once.
+// The result is infinite if none of them takes data.
+func Together(carriers []Outlook, n uint64) float64 {
+	// Each round leaves out those that could not start before the previous round's end, and so finds an earlier one.
+	for end := math.Inf(1); ; {
+		bytes, rate := float64(n), 0.0
+		for _, o := range carriers {
+			if o.Start < end {
+				bytes += o.Start * o.Rate
+				rate += o.Rate
+			}
+		}
+		if rate == 0 || bytes/rate >= end {
+			return end
+		}
+		end = bytes / rate
+	}
+}

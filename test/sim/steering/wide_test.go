@@ -1,0 +1,48 @@
+package main
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"railyard/test/internal/steergen"
+)
+
+func shareOfIdeal(s steergen.Site) float64 { return judgeWide(s, false).ratios[ideal][0] }
+
+func TestGeneratedWideSites(t *testing.T) {
+	skipIfTooSlow(t)
+	for seed := range 3 * *testSeeds {
+		s := steergen.NewWideSite(seed + 1)
+		v := judgeWide(s, false)
+		assert.Empty(t, v.missed, "%v\n%v", &v, s)
+	}
+}
+
+func TestALoneTransferFillsEveryNIC(t *testing.T) {
+	for _, kind := range []steergen.Kind{steergen.Puts, steergen.Gets, steergen.Calls} {
+		for _, count := range []int{2, 3, 8} {
+			for _, size := range []int{1 << 20, 20 << 20} {
+				s := siteOf(t, nics(count, 25, 30*us), 0, steergen.Load{Kind: kind, Size: size, Depth: 1})
+				assert.Greater(t, shareOfIdeal(s), closeFloor, "%v", s)
+			}
+		}
+	}
+}
+
+// Each lane has a part of both puts. If the receiver held the Ack of the first until the second has arrived, they would end together, and
+// the links would be idle for each round trip.
+func TestTwoOpenTransfersOverlap(t *testing.T) {
+	sum := 0.0
+	for mib := 1; mib <= 6; mib++ { // two that begin together may stay in step all the same
+		sum += shareOfIdeal(siteOf(t, nics(8, 25, 30*us), 0, steergen.Load{Kind: steergen.Puts, Size: mib << 20, Depth: 2}))
+	}
+	assert.Greater(t, sum/6, closeFloor)
+}
+
+// These paths hold more than the 16 MiB by which a sender may be ahead of the network.
+func TestOneWayMessagesFillLongPaths(t *testing.T) {
+	rails := nics(4, 25, 2*ms)
+	s := siteOf(t, rails, 0, steergen.Load{Kind: steergen.Flood, Size: 4 << 20, Depth: 1})
+	assert.Greater(t, playSite(s, 200*ms, false)[0].Rates[0], usualFloor*s.Rate())
+}
