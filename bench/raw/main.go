@@ -24,6 +24,9 @@ func serve(s cell.Setup) (cell.Reach, error) {
 	if s.Spec.Callers > 0 {
 		return serveCallers(s)
 	}
+	if s.Spec.Split {
+		return serveSplit(s)
+	}
 	var taken func(c net.Conn, i int) error
 	switch s.Spec.Load {
 	case cell.Put:
@@ -70,6 +73,9 @@ func listen(s cell.Setup) (net.Listener, error) {
 func drive(s cell.Setup) (func() error, error) {
 	if s.Spec.Callers > 0 {
 		return driveCallers(s)
+	}
+	if s.Spec.Split {
+		return driveSplit(s)
 	}
 	conn, err := dial(s)
 	if err != nil {

@@ -44,7 +44,8 @@ func TestContenders(t *testing.T) {
 		loads[ours], loads[l.against] = append(loads[ours], l.spec(8)), append(loads[l.against], l.spec(8))
 	}
 	loads[rpc], loads[yamux] = nil, nil
-	for _, r := range append(slices.Concat(serverRows(), tlsRows()), pieceRows()[0], pieceRows()[3], loneCallerRows()[0], streamRows()[1]) {
+	for _, r := range append(slices.Concat(serverRows(), tlsRows()), pieceRows()[0], pieceRows()[3], loneCallerRows()[0], streamRows()[1],
+		wideRows()[1], wideRows()[15]) {
 		for _, s := range []bars.Side{r.Ours, r.Bars[0].Against, r.Bars[len(r.Bars)-1].Against} {
 			s.Spec.Clients = min(s.Spec.Clients, 3)
 			if r.Skipped == "" && !slices.Contains(loads[s.Contender], s.Spec) {

@@ -7,31 +7,39 @@
 package main
 
 import (
+	"errors"
 	"flag"
 
 	"railyard/bench/internal/bars"
+	"railyard/bench/internal/plot"
 )
 
 func main() { program().Main() }
 
 func program() bars.Program {
 	var sizes curve
-	var callersSVG string
+	var callersSVG, wideSVG string
 	return bars.Program{
 		Name: "report", Rows: rows(), Regressions: regressionRows(), Extra: sizes.extra(),
 		Flags: func(f *flag.FlagSet) {
 			f.StringVar(&sizes.svg, "svg", "", "")
 			f.StringVar(&callersSVG, "callers-svg", "", "")
+			f.StringVar(&wideSVG, "wide-svg", "", "")
 		},
 		Plot: func(lines []bars.Line) error {
-			if callersSVG == "" {
-				return nil
-			}
-			c, err := callersChart(lines)
-			if err != nil {
-				return err
-			}
-			return c.Save(callersSVG)
+			return errors.Join(draw(callersSVG, callersChart, lines), draw(wideSVG, wideChart, lines))
 		},
 	}
+}
+
+// draw saves a chart of the lines, unless no file is given.
+func draw(file string, chart func([]bars.Line) (plot.Chart, error), lines []bars.Line) error {
+	if file == "" {
+		return nil
+	}
+	c, err := chart(lines)
+	if err != nil {
+		return err
+	}
+	return c.Save(file)
 }

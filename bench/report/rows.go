@@ -95,7 +95,8 @@ func (l applicationLoad) row(part string, bar bars.Bar) bars.Row {
 func rows() []bars.Row {
 	return slices.Concat(applicationRows(), part("application", loneCallerRows()), part("streams", streamRows()),
 		part("reference", referenceRows()), part("server", serverRows()), part("transport", transportRows()),
-		part("pieces", pieceRows()), part("tls", tlsRows()), part("perf", perfRows()), part("figures", figureRows()))
+		part("pieces", pieceRows()), part("tls", tlsRows()), part("perf", perfRows()), part("figures", figureRows()),
+		part("wide", wideRows()))
 }
 
 func applicationRows() (list []bars.Row) {
@@ -153,7 +154,7 @@ func regressionRows() (list []bars.Row) {
 		r.Bars, r.Others = []bars.Bar{bar.Aiming(1)}, nil
 		list = append(list, r)
 	}
-	return list
+	return append(list, part("lone", loneRows())...)
 }
 
 func transportRows() []bars.Row {

@@ -14,7 +14,14 @@ func HaveLinks() bool { return os.Geteuid() == 0 && lab.Enter() == nil }
 
 // RunOverLinks runs a cell in two network namespaces, which are joined by one shaped link for each rail.
 func RunOverLinks(ctx context.Context, c cell.Cell) (r cell.Result, err error) {
-	l, err := lab.New(lab.Options{Rails: c.Spec.Rails, Rates: []int64{int64(c.Spec.Mbit) * 1e6}})
+	rates := make([]int64, c.Spec.Rails)
+	for i := range rates {
+		rates[i] = int64(c.Spec.Mbit) * 1e6
+		if i%2 == 1 && c.Spec.SlowMbit > 0 {
+			rates[i] = int64(c.Spec.SlowMbit) * 1e6
+		}
+	}
+	l, err := lab.New(lab.Options{Rails: c.Spec.Rails, Rates: rates})
 	if err != nil {
 		return r, err
 	}

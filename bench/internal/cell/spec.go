@@ -73,6 +73,10 @@ type Spec struct {
 	Local bool `json:"local,omitempty"`
 	// Mbit, if not 0, puts each rail on a link of that rate between two network namespaces.
 	Mbit int `json:"mbit,omitempty"`
+	// SlowMbit, if not 0, replaces Mbit on every second link.
+	SlowMbit int `json:"slow_mbit,omitempty"`
+	// Split has a contender without rails divide each put or get evenly over one connection for each, and wait for all parts.
+	Split bool `json:"split,omitempty"`
 
 	// What there is besides, and not used while the load runs.
 	Crowd   int `json:"crowd,omitempty"`   // nodes in the server's process, each connected by two rails
@@ -113,7 +117,7 @@ func (s Spec) String() string {
 		format string
 	}{{s.Window, ", window %d"}, {s.Senders, ", %d senders"}, {s.Rails, ", rails %d"}, {s.Procs, ", GOMAXPROCS %d"},
 		{s.Callers, ", %d callers"}, {s.Crowd, ", %d nodes idle"}, {s.Regions, ", %d regions"}, {s.Targets, targets},
-		{s.Pieces, ", %d pieces"}, {s.Clients, ", %d clients"}, {s.Mbit, ", %d Mbit"}} {
+		{s.Pieces, ", %d pieces"}, {s.Clients, ", %d clients"}, {s.Mbit, ", %d Mbit"}, {s.SlowMbit, " and %d"}} {
 		if part.n > 0 {
 			fmt.Fprintf(&b, part.format, part.n)
 		}

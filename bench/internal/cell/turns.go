@@ -16,7 +16,11 @@ const (
 // TakesTurns reports whether the load can be measured in short turns. Its figure must be a rate, its operations much shorter than a
 // turn, and its processes idle while it is paused. Actors are not: their garbage would be collected during the others' turns.
 func (s Spec) TakesTurns() bool {
-	return (s.Load == Put || s.Load == Get || s.Load == Copy && s.Callers == 1) && s.Window != 1 && s.Size <= 4<<20 && s.Crowd == 0
+	fits := s.Size <= 4<<20
+	if s.Window == 1 { // smaller ones are measured for their latency
+		fits = s.Size >= 64<<10 && s.Size <= 16<<20
+	}
+	return (s.Load == Put || s.Load == Get || s.Load == Copy && s.Callers == 1) && fits && s.Crowd == 0 && s.Mbit == 0
 }
 
 // contestant is a cell that takes turns.

@@ -14,13 +14,14 @@ const (
 	left, right, top, foot = 100, 30, 50, 40
 )
 
-// Chart is a plot whose axes are both logarithmic.
+// Chart is a plot whose axes are both logarithmic, unless Linear is set.
 type Chart struct {
 	Title, Unit string
 	Xs          []float64
 	// Label returns the text under the i-th of Xs, or "" for none.
 	Label  func(i int) string
 	Series []Series
+	Linear bool
 }
 
 // Series has a value for each of the chart's Xs. One that is 0 was not measured, and leaves a gap.
@@ -44,9 +45,9 @@ func (c Chart) Save(file string) error {
 	return nil
 }
 
-// span returns the powers of ten at the foot and at the top.
-func (c Chart) span() (low, high float64) {
-	low, high = math.Inf(1), 1
+// grid returns the values of the horizontal lines, from the foot to the top.
+func (c Chart) grid() (lines []float64) {
+	low, high := math.Inf(1), 1.0
 	for _, s := range c.Series {
 		for _, v := range s.Values {
 			if v > 0 {
@@ -54,23 +55,41 @@ func (c Chart) span() (low, high float64) {
 			}
 		}
 	}
-	return math.Pow(10, math.Floor(math.Log10(min(low, high/10)))), math.Pow(10, math.Ceil(math.Log10(high)))
+	if c.Linear {
+		step := math.Pow(10, math.Floor(math.Log10(high))) / 2
+		for v := 0.0; v < high+step; v += step {
+			lines = append(lines, v)
+		}
+		return lines
+	}
+	for power := math.Floor(math.Log10(min(low, high/10))); power <= math.Ceil(math.Log10(high)); power++ {
+		lines = append(lines, math.Pow(10, power))
+	}
+	return lines
+}
+
+// position returns where v lies on an axis from low to high, from 0 to 1.
+func (c Chart) position(v, low, high float64) float64 {
+	if c.Linear {
+		return (v - low) / (high - low)
+	}
+	return math.Log(v/low) / math.Log(high/low)
 }
 
 // SVG returns the picture.
 func (c Chart) SVG() string {
-	low, high := c.span()
-	x := func(i int) float64 {
-		return left + (width-left-right)*math.Log(c.Xs[i]/c.Xs[0])/math.Log(c.Xs[len(c.Xs)-1]/c.Xs[0])
+	lines := c.grid()
+	x := func(i int) float64 { return left + (width-left-right)*c.position(c.Xs[i], c.Xs[0], c.Xs[len(c.Xs)-1]) }
+	y := func(v float64) float64 {
+		return height - foot - (height-top-foot)*c.position(v, lines[0], lines[len(lines)-1])
 	}
-	y := func(v float64) float64 { return height - foot - (height-top-foot)*math.Log(v/low)/math.Log(high/low) }
 	var b strings.Builder
 	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" `, width, height)
 	b.WriteString(`font-family="sans-serif" font-size="13">` + "\n")
 	fmt.Fprintf(&b, `<rect width="%d" height="%d" fill="white"/>`+"\n", width, height)
 	fmt.Fprintf(&b, `<text x="%d" y="24" font-size="16">%s</text>`+"\n", left, c.Title)
 	const grid = `<line x1="%.1f" y1="%.1f" x2="%.1f" y2="%.1f" stroke="#ddd"/><text x="%.1f" y="%.1f" text-anchor="%s">%s</text>` + "\n"
-	for v := low; v <= high*1.01; v *= 10 {
+	for _, v := range lines {
 		text := fmt.Sprintf("%g %s", v, c.Unit)
 		fmt.Fprintf(&b, grid, float64(left), y(v), float64(width-right), y(v), float64(left-8), y(v)+4, "end", text)
 	}
