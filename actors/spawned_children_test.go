@@ -58,20 +58,24 @@ func TestForwardDoesNotPassOnStarted(t *testing.T) {
 	}
 }
 
-func TestChildOfASpawnedActorRunsInline(t *testing.T) {
-	worker := front(func(c actor.Context) {
-		ran := 0
-		child := actor.PropsFromFunc(onBytes(func(actor.Context, []byte) { ran++ }), actor.WithDispatcher(actor.NewSynchronizedDispatcher(300)))
-		for want := range 2000 {
-			assert.Equal(t, want, ran)
-			c.Send(c.Spawn(child), []byte{})
-		}
-		c.Respond(nil)
-	})
-	withWorker(t, worker, func(t *testing.T, host, client *actorstest.Node) {
-		pid, err := client.Spawn(t.Context(), host.Address(), "worker")
-		require.NoError(t, err)
-		require.NoError(t, errorOf(client.Ask(t.Context(), pid, []byte{})))
+// schedules is a dispatcher that runs its actor inline, and counts that.
+type schedules struct{ atomic.Int64 }
+
+func (*schedules) Throughput() int { return 300 }
+
+func (s *schedules) Schedule(task func()) {
+	s.Add(1)
+	task()
+}
+
+// If another goroutine ran the child's mailbox too, a Send could return before the child has processed the message.
+func TestOnlyItsSendersRunAnInlineChild(t *testing.T) {
+	var runs schedules
+	child := actor.PropsFromFunc(func(actor.Context) {}, actor.WithDispatcher(&runs))
+	withWorker(t, parentOf(child), func(t *testing.T, host, client *actorstest.Node) {
+		require.NoError(t, errorOf(client.Spawn(t.Context(), host.Address(), "worker")))
+		synctest.Wait()
+		require.EqualValues(t, 1, runs.Load())
 	})
 }
 

@@ -15,53 +15,55 @@ import (
 // This file makes up for two faults of the cluster's PidCache: it confuses grains whose kinds have dots, and never shrinks in a client.
 
 // caches has a PidCache for each number of dots in a kind. A cache joins identity and kind with a dot, so a single one would have one key
-// for ("a.b", "c") and ("a", "b.c"). It is safe for concurrent use.
+// for ("a.b", "c") and ("a", "b.c"). Kinds without a dot use the cluster's own. It is safe for concurrent use.
 type caches struct {
-	plain    *cluster.Cluster // for kinds without a dot
 	template cluster.Cluster
-	dotted   sync.Map // *cachedCluster by number of dots
+	eager    cluster.IdentityLookup
+	plain    *cache
+	dotted   sync.Map // *cache by number of dots
 }
 
-// cachedCluster is a copy of the cluster with a PidCache of its own.
-type cachedCluster struct {
-	cluster.Cluster
-	context func() cluster.Context
+// cache is a PidCache, and the standard cluster.Contexts that use it. That for Request has the eager lookup.
+type cache struct {
+	*cluster.PidCacheValue
+	requests, futures func() cluster.Context
 }
 
-// copyFor returns nil for a kind without a dot.
-func (s *caches) copyFor(kind string) *cachedCluster {
+func (s *caches) newCache(pids *cluster.PidCacheValue) *cache {
+	contextWith := func(lookup cluster.IdentityLookup) func() cluster.Context {
+		return sync.OnceValue(func() cluster.Context {
+			c := s.template
+			c.PidCache = pids
+			c.IdentityLookup = lookup
+			return c.Config.ClusterContextProducer(&c)
+		})
+	}
+	return &cache{pids, contextWith(s.eager), contextWith(s.template.IdentityLookup)}
+}
+
+func (s *caches) of(kind string) *cache {
 	dots := strings.Count(kind, ".")
 	if dots == 0 {
-		return nil
+		return s.plain
 	}
 	found, ok := s.dotted.Load(dots)
 	if !ok {
-		c := &cachedCluster{Cluster: s.template}
-		c.PidCache = cluster.NewPidCache()
-		c.context = sync.OnceValue(func() cluster.Context { return c.Config.ClusterContextProducer(&c.Cluster) })
-		found, _ = s.dotted.LoadOrStore(dots, c)
+		found, _ = s.dotted.LoadOrStore(dots, s.newCache(cluster.NewPidCache()))
 	}
-	return found.(*cachedCluster)
-}
-
-func (s *caches) of(kind string) *cluster.PidCacheValue {
-	if c := s.copyFor(kind); c != nil {
-		return c.PidCache
-	}
-	return s.plain.PidCache
+	return found.(*cache)
 }
 
 func (s *caches) removeMember(m *cluster.Member) {
-	s.plain.PidCache.RemoveByMember(m)
+	s.plain.RemoveByMember(m)
 	for _, c := range s.dotted.Range {
-		c.(*cachedCluster).PidCache.RemoveByMember(m)
+		c.(*cache).RemoveByMember(m)
 	}
 }
 
 // cacheOf returns the cache for a kind in a cluster with any lookup. The others know only the cluster's own.
 func cacheOf(c *cluster.Cluster, kind string) *cluster.PidCacheValue {
 	if l, ok := c.Config.IdentityLookup.(*lookup); ok && l.view.Load() != nil {
-		return l.caches.of(kind)
+		return l.caches.of(kind).PidCacheValue
 	}
 	return c.PidCache
 }
@@ -74,48 +76,18 @@ func mayBe(pid *actor.PID, identity string) bool {
 }
 
 // install has the cluster's Request and RequestFuture use the caches, unless the application has its own cluster.Context.
-func (s *caches) install(c *cluster.Cluster) error {
-	s.plain = c
+func (s *caches) install(c *cluster.Cluster, eager cluster.IdentityLookup) error {
 	s.template = *c
+	s.eager = eager
+	s.plain = s.newCache(c.PidCache)
 	field, err := protoactor.ClusterContext[cluster.Context](c)
 	if err != nil {
 		return err
 	}
-	if standard, ok := (*field).(*cluster.DefaultContext); ok {
-		*field = newRequests(s, standard, cluster.Context.RequestFuture)
+	if _, standard := (*field).(*cluster.DefaultContext); standard {
+		*field = newRequests(s, cluster.Context.RequestFuture, actor.NewFuture)
 	}
 	return nil
-}
-
-// requestFunc is a method of cluster.Context. The type of a future depends on the version of protoactor.
-type requestFunc[Result any] func(c cluster.Context, identity, kind string, message any, options ...cluster.GrainCallOption) (Result, error)
-
-// requests is a cluster.Context that passes each request to the standard one for its kind's cache.
-type requests[Future any] struct {
-	caches   *caches
-	standard cluster.Context
-	future   requestFunc[Future]
-}
-
-func newRequests[Future any](s *caches, standard cluster.Context, future requestFunc[Future]) requests[Future] {
-	return requests[Future]{s, standard, future}
-}
-
-func (r requests[Future]) contextFor(kind string) cluster.Context {
-	if c := r.caches.copyFor(kind); c != nil {
-		return c.context()
-	}
-	return r.standard
-}
-
-// Request implements cluster.Context.
-func (r requests[Future]) Request(identity, kind string, message any, options ...cluster.GrainCallOption) (any, error) {
-	return r.contextFor(kind).Request(identity, kind, message, options...)
-}
-
-// RequestFuture implements cluster.Context.
-func (r requests[Future]) RequestFuture(identity, kind string, message any, options ...cluster.GrainCallOption) (Future, error) {
-	return r.future(r.contextFor(kind), identity, kind, message, options...)
 }
 
 // clientMemory is the least time for which a client keeps a PID, and half the longest. Only members are told when a grain stops.

@@ -13,9 +13,8 @@ import (
 
 // This file has a member's wait for its grains as it leaves.
 
-// leaveLimit is the time for a grain's mailbox and clean-up. A wait for its Awaits is added, or a long poll would use up the time in
-// which the grain saves its state.
-const leaveLimit = 10 * time.Second
+// leaveLimit is the time for a grain to get idle, and 10 s more for its mailbox and clean-up.
+const leaveLimit = awaitLimit + 10*time.Second
 
 // errNoHeir ends a leaver's own calls, for which its grains' Awaits would otherwise wait when the whole cluster stops.
 var errNoHeir = cause.New("this member and all with that kind are leaving the cluster", actor.ErrDeadLetter, rma.ErrShutdown)
@@ -29,8 +28,6 @@ type (
 	}
 	// haste ends the wait for Awaits.
 	haste struct{}
-	// overdue asks whether a grain that still runs has had to wait for its Awaits. extend has room for the answer.
-	overdue struct{ extend chan bool }
 	// departure ends a leaver's polls, which its node's Shutdown would wait for.
 	departure struct{}
 )
@@ -60,10 +57,9 @@ func (l *lookup) Shutdown() {
 	root := l.cluster.ActorSystem.Root
 	defer root.Send(l.placement, departure{})
 	defer close(l.departed)
-	stopped, extend := make(chan struct{}), make(chan bool, 1)
+	stopped := make(chan struct{})
 	root.Send(l.placement, leave{stopped: stopped})
-	began := time.Now()
-	for brief, late, extended := time.After(briefAwaitLimit), time.After(leaveLimit), false; ; {
+	for brief, late := time.After(briefAwaitLimit), time.After(leaveLimit); ; {
 		select {
 		case <-stopped:
 			return
@@ -74,27 +70,10 @@ func (l *lookup) Shutdown() {
 				root.Send(l.placement, haste{})
 			}
 		case <-late:
-			root.Send(l.placement, overdue{extend})
-		case delayed := <-extend:
-			if extended || !delayed {
-				l.hooks.Log.Warn("grains are still running as this member leaves, and may start elsewhere",
-					zap.Duration("waited", time.Since(began).Round(time.Second)))
-				return
-			}
-			extended = true
-			late = time.After(awaitLimit)
+			l.hooks.Log.Warn("grains are still running as this member leaves, and may start elsewhere", zap.Duration("waited", leaveLimit))
+			return
 		}
 	}
-}
-
-// awaitsHaveDelayed reports whether a grain that is stopping has had to wait for its Awaits.
-func (p *placement) awaitsHaveDelayed() bool {
-	for a := range p.stopping {
-		if a.move.HasWaited() {
-			return true
-		}
-	}
-	return false
 }
 
 // finishLeaves follows the stop of the last grain.

@@ -2,6 +2,8 @@ package grain_test
 
 import (
 	"context"
+	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,6 +22,7 @@ import (
 	"railyard/actors/internal/clusterpb"
 	"railyard/internal/support/bubble"
 	"railyard/internal/support/testenv"
+	"railyard/rma"
 	"railyard/snapshot"
 )
 
@@ -54,14 +57,10 @@ func TestEndlessAwaitDelaysOnlyItsGrainAndIsNamed(t *testing.T) {
 		require.Equal(f.t, snapshot.MemberLeaving, f.Node(0).Snapshot().Members[2].State)
 		_, err := f.ask(identity, "locator", "where", 100*time.Millisecond)
 		require.NoError(f.t, err)
-		_, err = f.ask(identity, "kind", "where", 100*time.Millisecond)
-		require.NoError(f.t, err, "the old activation still answers those who know it")
 		f.clusters[client].PidCache.Remove(identity, "kind")
-		began := time.Now()
-		_, err = f.ask(identity, "kind", "where", time.Minute)
-		require.NoError(f.t, err)
-		require.InDelta(f.t, 8, time.Since(began).Seconds(), 0.6)
-		<-left
+		_, err = f.ask(identity, "kind", "where", 100*time.Millisecond)
+		require.NoError(f.t, err, "the old activation still answers")
+		require.InDelta(f.t, 11, (<-left).Seconds(), 0.6) // protoactor sleeps for 2 s
 		require.Equal(f.t, 1, strings.Count(f.warnings.String(), "\n"), f.warnings.String())
 		require.Contains(f.t, f.warnings.String(), "kind/"+identity)
 	})
@@ -188,7 +187,7 @@ func TestLeaveGivesCleanUpItsTimeAfterAwaits(t *testing.T) {
 	}{
 		"slow after an Await":  {endless, 9 * time.Second, 18 * time.Second},
 		"stuck after an Await": {endless, time.Minute, 19 * time.Second},
-		"stuck":                {locator, time.Minute, 10 * time.Second},
+		"stuck":                {locator, time.Minute, 19 * time.Second},
 	} {
 		onFarm(t, receiving(func(c actor.Context) {
 			if _, ok := c.Message().(*actor.Stopping); ok {
@@ -237,5 +236,118 @@ func TestWholeClusterStopsSoonAmidNestedCalls(t *testing.T) {
 		_, err := f.ask("first", "kind", "pass it on", time.Minute)
 		stopping.Wait()
 		require.ErrorContains(f.t, err, "are leaving the cluster")
+	})
+}
+
+// polls is a grain whose calls last as long as it does.
+func polls(c actor.Context) {
+	if _, ok := c.Message().([]byte); ok {
+		awaitStop(c)
+	}
+}
+
+func TestEachKindOfClientLearnsThatAMoveHasCutItsAwait(t *testing.T) {
+	onFarm(t, receiving(polls), func(f *farm) {
+		identity := f.ownedBy(2, 1)[0]
+		var calls sync.WaitGroup
+		requireCut := func(err error) {
+			assert.ErrorIs(f.t, err, rma.ErrOutcomeUnknown)
+			assert.ErrorContains(f.t, err, "the grain had to move before its Await had finished")
+		}
+		for _, from := range []int{2, client} {
+			c := f.clusters[from]
+			calls.Go(func() {
+				_, err := grain.Ask[[]byte](f.t.Context(), f.Node(from).Node, c, identity, "kind", []byte("poll"))
+				requireCut(err)
+			})
+			calls.Go(func() {
+				_, err := c.Request(identity, "kind", []byte("poll"), cluster.WithTimeout(time.Minute))
+				requireCut(err)
+			})
+			calls.Go(func() {
+				requireCut(c.ActorSystem.Root.RequestFuture(c.Get(identity, "kind"), []byte("poll"), time.Minute).Wait())
+			})
+		}
+		time.Sleep(time.Second)
+		f.leave(2)
+		calls.Wait()
+	})
+}
+
+// The grain refuses a future, and so must not take the one-way message that follows that.
+func TestStoppingGrainHearsOnlyFromItsChildren(t *testing.T) {
+	var got []string
+	onFarm(t, receiving(func(c actor.Context) {
+		switch m := c.Message().(type) {
+		case *cluster.ClusterInit:
+			c.Spawn(actor.PropsFromFunc(func(c actor.Context) {
+				if _, stopping := c.Message().(*actor.Stopping); stopping {
+					c.Send(c.Parent(), []byte("report"))
+					time.Sleep(time.Second)
+					c.Request(c.Parent(), []byte("request"))
+					time.Sleep(time.Second)
+				}
+			}))
+		case []byte:
+			got = append(got, string(m))
+		}
+	}), func(f *farm) {
+		pid, root := f.clusters[client].Get(f.ownedBy(2, 1)[0], "kind"), f.Node(client).System.Root
+		time.AfterFunc(500*time.Millisecond, func() {
+			assert.ErrorIs(f.t, root.RequestFuture(pid, []byte("call"), time.Minute).Wait(), actor.ErrDeadLetter)
+			root.Send(pid, []byte("behind the call"))
+		})
+		f.leave(2)
+		require.Equal(f.t, []string{"report", "request"}, got)
+	})
+}
+
+func TestHeldCallIsNoOverload(t *testing.T) {
+	kinds := func() []*cluster.Kind {
+		return []*cluster.Kind{cluster.NewKind("kind", actor.PropsFromFunc(endless, actors.ShedAfter(50*time.Millisecond)))}
+	}
+	onFarm(t, kinds, func(f *farm) {
+		identity, left := f.ownedBy(2, 1)[0], make(chan time.Duration)
+		_, err := f.ask(identity, "kind", "where", time.Second)
+		require.NoError(f.t, err)
+		go func() { left <- f.leave(2) }()
+		time.Sleep(100 * time.Millisecond)
+		began := time.Now()
+		_, err = f.ask(identity, "kind", "where", time.Minute)
+		require.NoError(f.t, err)
+		require.InDelta(f.t, 2.9, time.Since(began).Seconds(), 0.1)
+		<-left
+	})
+}
+
+func TestThousandsOfGrainsLingerAtOnce(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
+	const count = 10_000
+	heap := func() int64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int64(m.HeapAlloc)
+	}
+	onFarm(t, receiving(endless), func(f *farm) {
+		for batch := range slices.Chunk(f.ownedBy(2, count), 500) {
+			var calls sync.WaitGroup
+			for _, identity := range batch {
+				calls.Go(func() {
+					_, err := f.ask(identity, "kind", "where", time.Second)
+					assert.NoError(f.t, err)
+				})
+			}
+			calls.Wait()
+		}
+		before, left := heap(), make(chan time.Duration)
+		go func() { left <- f.leave(2) }()
+		time.Sleep(8 * time.Second)
+		require.EqualValues(f.t, count, f.Node(2).Snapshot().Grains[0].Running)
+		each, took := (heap()-before)/count, <-left
+		t.Logf("a lingering grain takes %d bytes more, and the stop %v", each, took)
+		require.Less(f.t, each, int64(1000))
+		require.InDelta(f.t, 11, took.Seconds(), 0.6) // protoactor sleeps for 2 s
+		require.Equal(f.t, 1, strings.Count(f.warnings.String(), "\n"), f.warnings.String())
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
@@ -25,8 +26,9 @@ type placement struct {
 	stopping map[*activation]bool
 	relays   chan struct{} // a semaphore
 	// leaving is set by the first leave. Those in leaves wait for the last grain.
-	leaving bool
-	leaves  []leave
+	leaving  bool
+	leaves   []leave
+	warnedAt time.Time // of an overdue grain
 }
 
 type grainKey struct{ kind, identity string }
@@ -62,7 +64,7 @@ func (p *placement) Receive(c actor.Context) {
 		c.Respond(wrapperspb.Bool(p.grains[keyOf(m)] != nil))
 	case *cluster.ActivationRequest:
 		if m.GetClusterIdentity() != nil && c.Sender() != nil {
-			p.serve(c, caller{m, c.Sender()})
+			p.serve(c, caller{m, c.Sender(), c.MessageHeader().Get(eagerHeader) != ""})
 		}
 	case *started:
 		p.finishStart(m)
@@ -75,7 +77,7 @@ func (p *placement) Receive(c actor.Context) {
 	case haste:
 		p.hurry(0)
 	case overdue:
-		m.extend <- p.awaitsHaveDelayed()
+		p.warnOfOverdue(m.activation)
 	case departure: // the relays of the new view go on
 		p.adopt(p.claims.current.view, p.claims.current.isLeaver)
 	}
@@ -150,7 +152,7 @@ func (p *placement) serve(c actor.Context, from caller) {
 		} else {
 			p.start(c, from, ask)
 		}
-	case p.stopping[a]:
+	case p.stopping[a] && !a.move.Reachable(from.eager):
 		p.answer(from, nil, stillStopping(p.node.Address()))
 	case a.pid != nil:
 		p.answer(from, a.pid, nil)

@@ -86,4 +86,7 @@ func notAnswered(member string) error {
 	return fmt.Errorf("%s has not answered whether it runs the grain", member)
 }
 
-func stillStopping(member string) error { return fmt.Errorf("%s is still stopping the grain", member) }
+// stillStopping is the address of the member that has a grain's last activation.
+type stillStopping string
+
+func (member stillStopping) Error() string { return string(member) + " is still stopping the grain" }

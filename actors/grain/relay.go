@@ -2,6 +2,7 @@ package grain
 
 import (
 	"context"
+	"errors"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
@@ -16,19 +17,32 @@ const maxWaiting = 1024
 type caller struct {
 	*cluster.ActivationRequest
 	sender *actor.PID
+	eager  bool // see eagerHeader
 }
 
 // answer gives a caller the grain's PID. Without one, it passes the request on or says why.
 func (p *placement) answer(to caller, pid *actor.PID, err error) {
-	if err != nil && p.shouldRelay(to) {
+	if member, relays := p.relayTo(to, err); relays {
 		select {
 		case p.relays <- struct{}{}:
-			go p.relay(p.claims.current, to)
+			go p.relay(p.claims.current, to, member)
 			return
 		default:
 		}
 	}
 	p.respond(to, pid, err)
+}
+
+// relayTo reports whether a request that has failed here is passed on, and returns the member to ask. One that is still stopping the
+// grain knows whether that takes messages.
+func (p *placement) relayTo(from caller, err error) (member string, relays bool) {
+	if holder, ok := errors.AsType[stillStopping](err); ok && string(holder) != p.node.Address() && from.GetRequestId() == direct {
+		return string(holder), true
+	}
+	if err != nil && p.shouldRelay(from) {
+		return p.claims.current.owner(from.GetClusterIdentity()), true
+	}
+	return "", false
 }
 
 // shouldRelay reports whether this member takes over the search for a grain that it cannot start. A caller's view may stay outdated for
@@ -46,7 +60,7 @@ func (p *placement) shouldRelay(from caller) bool {
 	}
 }
 
-func (p *placement) relay(v *ownView, from caller) {
+func (p *placement) relay(v *ownView, from caller, member string) {
 	defer func() { <-p.relays }()
 	ctx, cancel := context.WithTimeout(context.Background(), relayLimit)
 	defer cancel()
@@ -54,9 +68,9 @@ func (p *placement) relay(v *ownView, from caller) {
 	var err error
 	if id := from.GetClusterIdentity(); from.GetRequestId() == direct { // its sender asks again by itself
 		defer context.AfterFunc(v.ctx, cancel)()
-		pid, err = p.activate(ctx, v.owner(id), id, relayed)
+		pid, err = p.activate(ctx, member, id, relayed, from.eager)
 	} else {
-		pid, err = p.find(ctx, id)
+		pid, err = p.find(ctx, id, false)
 	}
 	p.respond(from, pid, err)
 }

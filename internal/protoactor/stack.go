@@ -38,7 +38,7 @@ var origins atomic.Pointer[map[uintptr]origin]
 // that from a Forward, because a local actor gets a future's request without the node's knowledge.
 func InRequestFuture() bool {
 	var stack [64]uintptr
-	for _, depth := range [...]int{5, len(stack)} { // each frame takes time, and the first few suffice without middleware
+	for _, depth := range [...]int{6, len(stack)} { // each frame takes time, and the first few suffice without middleware
 		for _, pc := range stack[:runtime.Callers(3, stack[:depth])] {
 			if o := originOf(pc); o != undecided {
 				return o == requested
@@ -61,7 +61,7 @@ func originOf(pc uintptr) origin {
 	switch name := frame.Function; {
 	case RunsActor(name), strings.Contains(name, "/router.(*broadcastRouterState)."):
 		o = passedOn
-	case strings.HasPrefix(name, actorPackage+".") && strings.HasSuffix(name, ").RequestFuture"):
+	case strings.HasSuffix(name, ".RequestFuture"): // of protoactor's contexts, or of the one in package grain
 		o = requested
 	}
 	next := map[uintptr]origin{pc: o}

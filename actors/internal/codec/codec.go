@@ -153,6 +153,16 @@ func (c *Codec) AsProtobuf(message any) (proto.Message, error) {
 	}
 }
 
+// Encodable reports whether a message is of a type that can be encoded.
+func (c *Codec) Encodable(message any) bool {
+	switch message.(type) {
+	case remote.RootSerializable, proto.Message:
+		return true
+	}
+	s, _ := c.Choose(message, nil, false) // there is none after an error
+	return s != nil
+}
+
 // pointerHint returns advice if a message would be supported with a pointer more or less.
 func (c *Codec) pointerHint(message any) string {
 	t := reflect.TypeOf(message)

@@ -175,15 +175,17 @@ func (r *Request) Begin() (mark int32) {
 }
 
 // Return records that a handler has returned. Unless it has passed the request on since Begin, its actor keeps the copy.
-func (r *Request) Return(mark int32) (kept bool) {
+// open is false if the request had ended before.
+func (r *Request) Return(mark int32) (kept, open bool) {
 	r.update(func() {
+		open = true
 		if r.active--; r.passes == mark {
 			r.kept, kept = r.kept+1, true
 		} else {
 			r.copies--
 		}
 	})
-	return kept
+	return kept, open
 }
 
 // Panicked records that a handler has panicked. The copies that it has passed on remain.

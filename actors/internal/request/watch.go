@@ -16,6 +16,17 @@ func (r *Request) Watch(changed func()) {
 	}
 }
 
+// AfterEnd calls f once the request has ended, and possibly again. It must not block.
+func (r *Request) AfterEnd(f func()) {
+	check := func() {
+		if r.Ended() {
+			f()
+		}
+	}
+	r.Watch(check)
+	check()
+}
+
 // announce calls the watchers. No lock is held.
 func (r *Request) announce() {
 	for w := r.watchers.Load(); w != nil; w = w.next {

@@ -59,7 +59,8 @@ func (js *Jobs) begin(t *Turn) {
 	}
 	t.job = &job{life: l, turns: 1}
 	js.open[t.job] = struct{}{}
-	l.pill.noteJob(t.context.Message())
+	l.jobs.Add(1)
+	l.move.Load().noteWork(protoactor.Current(t.context))
 	if js.delaying {
 		t.job.delayPill()
 	}
@@ -88,10 +89,10 @@ func (js *Jobs) end(t *Turn) {
 			delete(js.actors, j.life)
 		}
 	}
-	j.life.pill.open.Add(-1)
-	if !j.delays {
-		j.life.wakePill()
-	} else if j.releasePill() {
+	if j.life.jobs.Add(-1) == 0 {
+		j.life.move.Load().wake()
+	}
+	if j.releasePill() {
 		js.ended++
 	}
 }

@@ -20,9 +20,10 @@ type Life struct {
 	turns   turns
 
 	stopped, frozen atomic.Bool
-	movable         atomic.Bool  // see Movable
-	posting         atomic.Bool  // see PostWithin
-	expected        atomic.Int32 // the length of results
+	move            atomic.Pointer[Move] // nil unless it is a grain
+	jobs            atomic.Int32         // those that are open
+	posting         atomic.Bool          // see PostWithin
+	expected        atomic.Int32         // the length of results
 
 	unhooked bool // see unhooked.go
 	outbox   Outbox
@@ -101,6 +102,13 @@ func (l *Life) InvokeUserMessage(message any) {
 	if l.turns.paused || l.turns.held != nil {
 		l.resumeTurns()
 	}
+	move := l.move.Load()
+	if move != nil {
+		message = move.admit(message)
+		if message == nil {
+			return
+		}
+	}
 	if l.expected.Load() > 0 {
 		message = l.claim(message)
 		if message == nil {
@@ -123,24 +131,30 @@ func (l *Life) InvokeUserMessage(message any) {
 	switch stopped := l.stopped.Load(); {
 	case request == nil && !stopped:
 		l.Invoker.InvokeUserMessage(message)
-	case request == nil && !l.returnsToSender(message):
+		move.noteUnanswered(message, nil)
+	case request == nil:
 	case stopped: // protoactor would discard it silently
 		l.deadLetter(message)
 	case l.WaitLimit > 0 && request != nil && l.shed(request, message):
 	default:
-		l.serve(request, func() { l.Invoker.InvokeUserMessage(message) })
+		if l.serve(request, func() { l.Invoker.InvokeUserMessage(message) }) {
+			move.noteUnanswered(message, request)
+		}
 	}
 }
 
-// serve runs a handler that has a copy of the request. If that panics, the mailbox calls EscalateFailure.
-func (l *Life) serve(request Request, handler func()) {
+// serve runs a handler that has a copy of the request, and reports whether that is still open. If the handler panics, the mailbox calls
+// EscalateFailure.
+func (l *Life) serve(request Request, handler func()) (open bool) {
 	l.InterceptSends(true)
 	mark := request.Begin()
 	l.running = request
 	handler()
 	l.running = nil
-	l.keeps = request.Return(mark) || l.keeps
+	kept, open := request.Return(mark)
+	l.keeps = l.keeps || kept
 	l.InterceptSends(l.keeps)
+	return open
 }
 
 // InvokeSystemMessage implements actor.MessageInvoker.
@@ -183,6 +197,7 @@ func (l *Life) checkStopped() {
 		return
 	}
 	l.endIncarnation()
+	l.move.Load().returnAll()
 	// The mailbox of an actor that has failed is suspended, and would keep its requests forever.
 	l.process.SendSystemMessage(nil, &actor.ResumeMailbox{})
 }

@@ -116,7 +116,8 @@ func (s *outboxSink) Take(message any, _ Disposition) {
 	defer contain(s.system, s.pid)
 	p := s.process
 	if a, ok := p.(*actor.ActorProcess); ok && Gone(s.system, s.pid.Id, a) {
-		if _, own := message.(wakeUp); own {
+		switch message.(type) {
+		case wakeUp, departure, lap:
 			return
 		}
 		p = s.system.DeadLetter

@@ -14,7 +14,8 @@ import (
 // actors/internal/request documents the events, and decides on the outcome. No method blocks.
 type Request interface {
 	Begin() (mark int32)
-	Return(mark int32) (kept bool)
+	Return(mark int32) (kept, open bool)
+	AfterEnd(f func())
 	Panicked()
 	Route() (mark int32)
 	Routed(mark int32)

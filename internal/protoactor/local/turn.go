@@ -44,7 +44,10 @@ type turns struct {
 // wakeUp is a user message that the actor never gets. It shows that the mailbox is not suspended.
 type wakeUp struct{}
 
-var errActorEnded = rma.Unknown(errors.New("the actor stopped or restarted while it was serving the request"))
+// ErrActorEnded is the cause of a request whose actor has ended in the middle of it.
+var ErrActorEnded = errors.New("the actor stopped or restarted while it was serving the request")
+
+var errActorEnded = rma.Unknown(ErrActorEnded)
 
 // NewTurn is called in an actor's goroutine. Either run is called there, after Request, or abandoned, once the incarnation is ending.
 // abandoned must not block. jobs may be nil.
@@ -93,7 +96,8 @@ func (t *Turn) bind() {
 		t.abandon()
 		return
 	}
-	t.to, t.unfollow = to, to.AfterEnd(t.abandon)
+	t.to = to
+	t.unfollow = to.AfterEnd(t.abandon)
 }
 
 // Request asks for the turn. It may block as a send to the actor does.
@@ -110,9 +114,13 @@ func (t *Turn) abandon() {
 	}
 	defer t.jobs.end(t)
 	t.abandoned()
+	err := errActorEnded
+	if t.to != nil {
+		err = t.to.life.move.Load().explainEnd(t.sender)
+	}
 	if request, ok := protoactor.Bound(t.sender).(Request); ok {
 		request.Pass()
-		request.Drop(errActorEnded)
+		request.Drop(err)
 	}
 }
 

@@ -27,10 +27,12 @@ import (
 )
 
 // The counters are numbered from 0. Those below Awaiting call another in an Await, and the rest below Nested do so in Receive.
+// Those from Count to Busy answer late: see answerLate.
 const (
 	Awaiting = 20
 	Nested   = 40
 	Count    = 60
+	Busy     = 80
 )
 
 const (
@@ -60,7 +62,11 @@ func (a *App) Kind() *cluster.Kind {
 func (a *App) Add(ctx context.Context, number int) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	reply, err := grain.Ask[[]byte](ctx, a.Node, a.Cluster, fmt.Sprint(number, "-counter"), kind, []byte("add"))
+	identity := fmt.Sprint(number, "-counter")
+	if number >= Count && number%8 >= 4 {
+		return a.request(identity)
+	}
+	reply, err := grain.Ask[[]byte](ctx, a.Node, a.Cluster, identity, kind, []byte("add"))
 	if err != nil {
 		return 0, err
 	}
@@ -102,6 +108,8 @@ func (g *counter) Receive(c actor.Context) {
 		}
 	case *actor.Stopped:
 		check(g.running.Close())
+	case job:
+		awaitStore(c, 200*time.Millisecond, func() { g.save(replyTo{c, m.caller}, nil) })
 	case []byte:
 		save := func(_ int, err error) { g.save(c, err) }
 		switch {
@@ -109,8 +117,10 @@ func (g *counter) Receive(c actor.Context) {
 			actors.Await(c, g.passOn, save)
 		case g.number < Nested:
 			save(g.passOn(context.Background()))
-		default:
+		case g.number < Count:
 			save(0, nil)
+		default:
+			g.answerLate(c)
 		}
 	}
 }

@@ -13,8 +13,16 @@ import (
 )
 
 func TestDeploymentGoesUnnoticed(t *testing.T) {
+	t.Run("short Awaits", func(t *testing.T) { require.Empty(t, deployUnnoticed(t, counters.Nested)) })
+	t.Run("busy grains", func(t *testing.T) { // protoactor logs each retry of its Request
+		require.NotContains(t, deployUnnoticed(t, counters.Busy), "railyard:")
+	})
+}
+
+// deployUnnoticed returns the members' log.
+func deployUnnoticed(t *testing.T, loaded int) string {
 	s := newSite(t)
-	s.startAll(counters.Nested)
+	s.startAll(loaded)
 	s.requireUnnoticed("start")
 	for i := range members {
 		require.NoError(t, s.processes[i].Stop(t.Context()))
@@ -27,7 +35,7 @@ func TestDeploymentGoesUnnoticed(t *testing.T) {
 	s.restart(0)
 	time.Sleep(10 * time.Second)
 	s.requireUnnoticed("join")
-	require.Empty(t, s.logged())
+	return s.logged()
 }
 
 // A grain that blocks in a call to a lost member cannot stop in time, so these call only in Awaits.

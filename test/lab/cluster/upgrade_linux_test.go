@@ -15,11 +15,14 @@ import (
 	"railyard/test/internal/counters"
 )
 
-// firstWithMembership is v0.10.0.
-const firstWithMembership = "6a895bd4"
+// The releases with package membership.
+const (
+	v10 = "6a895bd4"
+	v11 = "5d44bc37"
+)
 
-// buildEarlier returns this package's member program, built with that release.
-func buildEarlier(t *testing.T) string {
+// buildEarlier returns this package's member program, built with a release.
+func buildEarlier(t *testing.T, commit string) string {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("it needs git, to build an earlier release; .ci/run --long lab runs it")
 	}
@@ -31,7 +34,7 @@ func buildEarlier(t *testing.T) string {
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, "%s", out)
 	}
-	run("../../..", "git", "archive", "--output", filepath.Join(tree, "release.tar"), firstWithMembership)
+	run("../../..", "git", "archive", "--output", filepath.Join(tree, "release.tar"), commit)
 	run(tree, "tar", "--no-same-owner", "-xf", "release.tar")
 	run(".", "cp", "member_linux_test.go", dir)
 	run(".", "cp", "-r", "../../internal/counters", filepath.Join(tree, "test", "internal"))
@@ -59,10 +62,15 @@ func (s *site) deploy(name, program string) (worst step) {
 }
 
 func TestUpgradeAndRollback(t *testing.T) {
-	s, earlier := newSite(t), buildEarlier(t)
+	t.Run("v0.10.0", func(t *testing.T) { upgradeAndRollBack(t, v10, counters.Nested) })
+	t.Run("v0.11.0", func(t *testing.T) { upgradeAndRollBack(t, v11, counters.Busy) })
+}
+
+func upgradeAndRollBack(t *testing.T, commit string, loaded int) {
+	s, earlier := newSite(t), buildEarlier(t, commit)
 	s.programs = [members]string{earlier, earlier, earlier, earlier, earlier}
-	s.startAll(counters.Nested)
-	alone := s.deploy("v0.10.0 alone", earlier)
+	s.startAll(loaded)
+	alone := s.deploy("alone", earlier)
 	for _, worst := range []step{s.deploy("upgrade", ""), s.deploy("rollback", earlier)} {
 		// Each figure depends on which calls are in flight, so the limits only catch a step that is clearly worse.
 		assert.LessOrEqual(t, worst.slowest, alone.slowest+2*time.Second)
@@ -72,7 +80,7 @@ func TestUpgradeAndRollback(t *testing.T) {
 }
 
 func TestMixedReleasesUnderFaults(t *testing.T) {
-	s, earlier := newSite(t), buildEarlier(t)
+	s, earlier := newSite(t), buildEarlier(t, v10)
 	s.programs = [members]string{0: earlier, 3: earlier}
 	s.startAll(counters.Awaiting)
 	for i := range 2 { // a member of each release

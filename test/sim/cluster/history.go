@@ -17,7 +17,7 @@ const (
 	takeoverLimit = 15 * time.Second
 	// stopLimit bounds a planned stop, of which protoactor sleeps 2 s. A slow grain adds its own time.
 	stopLimit = 5 * time.Second
-	// troubledStopLimit bounds any stop: 10 s for the grains, 2.5 s for the goodbye, protoactor's sleep, and shutdownLimit.
+	// troubledStopLimit bounds any stop: 10 s for grains that are not busy, 2.5 s for the goodbye, protoactor's sleep, and shutdownLimit.
 	troubledStopLimit = 20 * time.Second
 	shutdownLimit     = 5 * time.Second
 )
@@ -32,9 +32,10 @@ type profile struct {
 var profiles = map[string]profile{
 	"": {episodes: []func(*world){
 		(*world).planned, (*world).planned, (*world).outage, (*world).outage, (*world).shortCut,
-		(*world).mixed, (*world).mixed, (*world).mixed,
+		(*world).mixed, (*world).mixed, (*world).mixed, (*world).busy,
 	}},
 	"planned": {episodes: []func(*world){(*world).planned}},
+	"busy":    {episodes: []func(*world){(*world).busy}},
 	"outages": {episodes: []func(*world){(*world).outage}},
 	"cuts":    {episodes: []func(*world){(*world).shortCut}},
 	"leaves":  {episodes: []func(*world){func(w *world) { w.leaveAmid(w.pick(w.nodes(true), 1)[0]) }}},

@@ -8,6 +8,9 @@
 // Its grains call each other, use Await, take seconds, stop when idle, and panic in their producer and their clean-up. Subscribers to
 // topologies are slow, call grains or hang, and up to a hundred clients come and go.
 //
+// The profile "busy" moves grains that poll, stream, write behind, have timers and children, or send to themselves (shapes.go). Each must
+// get its sender's messages without gaps, drop none while it runs, finish what it has accepted, and take no request after Stopping.
+//
 // It requires that no grain ever has two activations, that no confirmed write is lost, and that the members agree and all grains answer
 // within 30 s of each repair. In planned changes no call may fail or be slow, and each stop must be quick and return nil. A majority must
 // remove the others within twice the timeout, and never after a cut that is shorter than the timeout.
@@ -22,6 +25,8 @@ import (
 	"log"
 	"runtime"
 	"runtime/debug"
+	"slices"
+	"strings"
 	"testing"
 
 	"railyard/internal/support/bubble"
@@ -31,13 +36,15 @@ func main() {
 	from := flag.Uint64("from", 1, "the first seed")
 	seeds := flag.Uint64("seeds", 100, "how many seeds to run")
 	name := flag.String("profile", "",
-		`"planned", "outages", "cuts" or "leaves" runs only such episodes; "restart" restarts all members; "polling" polls a registry`)
+		`"planned", "busy", "outages", "cuts" or "leaves" runs only such episodes; "restart" restarts all members; "polling" polls a registry`)
 	disthash := flag.Bool("disthash", false, "use protoactor's lookup")
+	only := flag.String("shape", "", "the busy grains have only the shapes whose names contain this")
 	members := flag.Int("members", 0, "run no seeds, but measure a cluster of this size")
 	testing.Init()
 	flag.Parse()
 	profile, known := profiles[*name]
-	if flag.NArg() > 0 || !known || *members != 0 && *members < 5 {
+	shapes = slices.DeleteFunc(shapes, func(s shape) bool { return !strings.Contains(s.name, *only) })
+	if flag.NArg() > 0 || len(shapes) == 0 || !known || *members != 0 && *members < 5 {
 		log.Fatal("cluster: invalid arguments; see --help")
 	}
 	runtime.GOMAXPROCS(1) // protoactor's clusters in one process share a random source that has no lock

@@ -64,7 +64,7 @@ func (w *world) join(n *actorstest.Node) {
 	})
 	counters := actor.PropsFromProducer(func() actor.Actor { return w.produce(m) })
 	m.cluster = cluster.New(n.System, cluster.Configure("sim", provider, lookup, actors.ClusterRemote(n.Node),
-		cluster.WithKinds(cluster.NewKind(kind, counters))))
+		cluster.WithKinds(cluster.NewKind(kind, counters), cluster.NewKind(busyKind, actor.PropsFromProducer(w.produceBusy)))))
 	if !w.measuring {
 		m.cluster.Config.GossipInterval = 2 * time.Second // protoactor's gossip decides nothing here, and is slow
 	}

@@ -36,11 +36,12 @@ type world struct {
 	floods    []context.CancelFunc
 	work      sync.WaitGroup
 
-	mu      sync.Mutex
-	trace   strings.Builder
-	members map[int]*member
-	totals  *totals
-	damaged bool // there has been a fault since the last repair
+	mu       sync.Mutex
+	trace    strings.Builder
+	members  map[int]*member
+	programs map[string]*program // by identity
+	totals   *totals
+	damaged  bool // there has been a fault since the last repair
 	ledger
 }
 
@@ -61,7 +62,7 @@ func (t *totals) String() string {
 
 func newWorld(seed uint64, all *totals) *world {
 	return &world{seed: seed, rand: rand.New(rand.NewPCG(seed, 0)), began: time.Now(), members: make(map[int]*member), totals: all,
-		ledger: newLedger()}
+		programs: make(map[string]*program), ledger: newLedger()}
 }
 
 func (w *world) quorum() int { return w.size/2 + 1 }
