@@ -50,6 +50,10 @@ var shapes = []shape{
 		p.every(3*time.Second, p.requests(&cluster.GrainRequest{MethodIndex: 8}, cluster.WithTimeout(40*time.Second)))
 		p.every(300*ms, within(2*time.Second, p.requests(new(cluster.GrainRequest))))
 	}},
+	{"short Awaits beside a long poll", idleLimit, worker, func(p *program) {
+		p.every(6*time.Second, mayBeCut(p.asks(time.Minute, work(20*time.Second))))
+		p.every(300*ms, p.asks(5*time.Second, work(time.Second)))
+	}},
 	{"polls and posts of one type", idleLimit, room, pollsAndPosts},
 	{"a one-way stream", idleLimit, worker, func(p *program) {
 		p.stream(100*ms, func(to *actor.PID, number int64) error {
@@ -76,7 +80,7 @@ var shapes = []shape{
 	{"an idle timeout", 2 * time.Second, idling, func(p *program) { p.every(200*ms, p.asks(10*time.Second, work(2*time.Second))) }},
 	{"calls without answers", 0, worker, func(p *program) {
 		p.loop(500*ms, func() {
-			_, _ = p.from.cluster.RequestFuture(p.identity, busyKind, done) // nobody waits for it
+			p.from.System.Root.RequestFuture(p.get(), done, 5*time.Second) // nobody waits for it
 		})
 		time.Sleep(1500 * ms)
 	}},
