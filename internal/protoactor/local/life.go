@@ -135,7 +135,7 @@ func (l *Life) InvokeUserMessage(message any) {
 	case request == nil:
 	case stopped: // protoactor would discard it silently
 		l.deadLetter(message)
-	case l.WaitLimit > 0 && request != nil && l.shed(request, message):
+	case l.WaitLimit > 0 && l.shed(request, message):
 	default:
 		if l.serve(request, func() { l.Invoker.InvokeUserMessage(message) }) {
 			move.noteUnanswered(message, request)

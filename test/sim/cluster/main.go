@@ -36,7 +36,7 @@ func main() {
 	from := flag.Uint64("from", 1, "the first seed")
 	seeds := flag.Uint64("seeds", 100, "how many seeds to run")
 	name := flag.String("profile", "",
-		`"planned", "busy", "outages", "cuts" or "leaves" runs only such episodes; "restart" restarts all members; "polling" polls a registry`)
+		`"planned", "busy", "outages", "cuts", "leaves" or "restart" runs only such episodes; "polling" polls a registry`)
 	disthash := flag.Bool("disthash", false, "use protoactor's lookup")
 	only := flag.String("shape", "", "the busy grains have only the shapes whose names contain this")
 	members := flag.Int("members", 0, "run no seeds, but measure a cluster of this size")
