@@ -1,6 +1,13 @@
 package session
 
-import "railyard/wire"
+import (
+	"time"
+
+	"railyard/wire"
+)
+
+// spareLife is how long pools keeps memory at most. A busy session then allocates it again, which is little beside what it moves meanwhile.
+const spareLife = 5 * time.Second
 
 // Bounds on what pools keeps. That many segments fill sockets of a few megabytes.
 const (
@@ -25,9 +32,15 @@ type pools struct {
 	buffers  [][]byte
 
 	bufferBytes, segmentBytes int
+	renewedAt                 time.Duration
 }
 
-func (p *pools) release() { *p = pools{} }
+func (p *pools) release() { p.renew(p.renewedAt) }
+
+// renew releases the memory, and starts another spareLife.
+func (p *pools) renew(now time.Duration) { *p = pools{renewedAt: now} }
+
+func (p *pools) expired(now time.Duration) bool { return now-p.renewedAt >= spareLife }
 
 // takeLast removes and returns the last element of a free list, or nil.
 func takeLast[T any](free *[]*T) *T {

@@ -2,6 +2,7 @@ package session
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 )
@@ -46,4 +47,26 @@ func TestSpareSegmentsAndBuffersShareALimitInBytes(t *testing.T) {
 		p.getSegment(segmentSize, false)
 	}
 	assert.Equal(t, maxSpareBytes, p.bytes())
+}
+
+func TestAPolledSessionFreesItsSpareBuffers(t *testing.T) {
+	p := newPair(t, newTable())
+	s := p.s[1]
+	pollFor := func(d time.Duration) {
+		for end := p.now + d; p.now < end; p.now += 500 * time.Millisecond {
+			p.send(0)
+			p.s[0].Beat(p.now, p.g[0])
+			p.settle()
+		}
+	}
+	pollFor(time.Second)
+	for range 2 {
+		s.pool.putBuffer(make([]byte, 8<<20))
+		p.g[1].plan.recycleCopy(make([]byte, 1<<20))
+		pollFor(time.Second)
+		assert.NotZero(t, s.pool.bufferBytes, "a session at work reuses them")
+		pollFor(spareLife - time.Second)
+		assert.Zero(t, s.pool.bufferBytes)
+		assert.Empty(t, p.g[1].plan.copies)
+	}
 }
