@@ -86,10 +86,12 @@ func (d *division) sizeChunks(o *Op, left uint64) {
 // firstOfSooner returns 0, unless the lanes that would finish their chunks sooner than the one that asks could together deliver all that
 // is left by then. It then returns the one that would finish first.
 func (d *division) firstOfSooner(left uint64) (first int) {
-	ours := d.outlooks[0].Finish(min(left, d.chunks[0]))
+	// A short remainder counts as a part. A far slower lane would otherwise get a trickle of them, which keeps probes from judging it.
+	most := max(left, uint64(d.lanes[0].s.cfg.MinChunk/slowPartDivisor))
+	ours := d.outlooks[0].Finish(min(most, d.chunks[0]))
 	soonest, together := ours, 0.0
 	for i, outlook := range d.outlooks {
-		theirs := outlook.Finish(min(left, d.chunks[i]))
+		theirs := outlook.Finish(min(most, d.chunks[i]))
 		if theirs < ours {
 			together += outlook.By(ours)
 		}

@@ -33,7 +33,7 @@ type Outlook struct{ Start, Rate float64 }
 // A full carrier counts with the rate that it has shown: no more data can test a guess that it is faster.
 func (p *Path) Outlook(further uint64, full bool) Outlook {
 	backlog := p.backlog()
-	price := p.price(backlog)
+	price := max(p.price(backlog), p.transit.least) // parts that are too short to queue do not lower a rate, but their times bound it
 	if fast := p.s.fast; fast.includes(price) && (price < fast.meanPrice || !p.rate.limit) {
 		price = fast.meanPrice
 	}

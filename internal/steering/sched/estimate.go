@@ -56,9 +56,10 @@ type rateEstimate struct {
 	ackWait, startWait time.Duration
 
 	// The sample being collected.
-	since, busy time.Duration
-	bytes       uint64
-	area        float64 // bytes in flight × seconds
+	since, busy   time.Duration
+	bytes         uint64
+	area          float64 // bytes in flight × seconds
+	processPaused bool    // see Path.ProcessPaused
 }
 
 // stay returns the mean seconds that the bytes of the sample were in flight, by Little's law.
@@ -86,15 +87,19 @@ func (p *Path) sampleRate(now time.Duration, n, inFlight uint64, unqueued time.D
 	sample := float64(r.bytes) / r.busy.Seconds()
 	queuedAtHost := sample < r.value*tolerance && p.backlog() > inFlight+uint64(hostQueueFlights*sample*unqueued.Seconds())
 	delayed = delayed || queuedAtHost
-	p.evidence.addData(r.busy, r.bytes, delayed)
+	if !delayed || !r.processPaused {
+		p.evidence.addData(r.busy, r.bytes, delayed)
+	}
 	if sample > r.value {
 		sample = max(r.value, r.atPeer())
 	}
 	p.applySample(sample, delayed)
-	r.busy, r.bytes, r.area = 0, 0, 0
+	r.busy, r.bytes, r.area, r.processPaused = 0, 0, 0, false
 	r.startWait = r.ackWait
-	// The sample replaces a train, but a degraded path gets too little data to show a repair.
-	if t := &p.probe; !t.running && !p.degraded.holds {
+	// The sample replaces a train, but a degraded path gets too little data to show a repair. Nor do rare bursts show a rate against which
+	// other paths can be judged.
+	shown := p.evidence.probed || p.evidence.shown*rateError >= r.value
+	if t := &p.probe; !t.running && !p.degraded.holds && shown {
 		t.at, t.traffic, t.sent = now, p.s.traffic, p.s.sent
 	}
 	p.s.priceBytes()
@@ -103,6 +108,10 @@ func (p *Path) sampleRate(now time.Duration, n, inFlight uint64, unqueued time.D
 // Paused records that the peer has confirmed a silence of the path. That says nothing about its capacity, so it is not measured. Pauses
 // that follow each other or come with packet loss are part of the rate.
 func (p *Path) Paused() { p.rate.paused = !p.rate.excused && !p.lossy() }
+
+// ProcessPaused records that either process has stood still while data was in flight. The sample that this has delayed still steers data,
+// but is no evidence against the path.
+func (p *Path) ProcessPaused() { p.rate.processPaused = true }
 
 // skipPause restarts the measurements at the Ack that ends a pause, with so many bytes still in flight.
 func (p *Path) skipPause(now time.Duration, inFlight uint64) {

@@ -14,6 +14,8 @@ const limitsNeeded = 3
 type evidence struct {
 	// shown is the highest rate, in bytes per second, that the path has kept up for more than a burst.
 	shown float64
+	// probed is set once a train of probes has had the chance to raise shown.
+	probed bool
 	// limits are the latest independent measurements of its capacity. 0 stands for one that found no limit.
 	limits [limitsNeeded]float64
 	count  int

@@ -195,6 +195,7 @@ func (p *Path) concludeTrain(now, base, noise time.Duration) bool {
 	}
 	pace := float64((r.round-plainRounds)*ProbeSize) / max(now-r.at, 1).Seconds()
 	p.evidence.shown = max(p.evidence.shown, min(pace, sample))
+	p.evidence.probed = true
 	p.evidence.addLimit(capacity)
 	rate.limit, rate.previous = limit, rate.value
 	if limit || sample >= rate.value {

@@ -22,6 +22,9 @@ func idealRate(s steergen.Site) float64 {
 	if l.Kind == steergen.Calls { // the actor's
 		trip += wakeup
 	}
+	if first := s.Rails[0]; l.Window() > float64(l.Size) { // a transfer's last packet also has the start of the next one
+		trip += seconds(float64(first.Packet) / first.Rate)
+	}
 	return min(s.Rate(), l.Window()/(float64(l.Size)/s.Rate()+trip.Seconds()))
 }
 
