@@ -302,6 +302,31 @@ func TestStoppingGrainHearsOnlyFromItsChildren(t *testing.T) {
 	})
 }
 
+// countingContext is an application's context. The type of a future depends on the version of protoactor.
+type countingContext[F any] struct {
+	actor.SenderContext
+	request func(*actor.PID, any, time.Duration) F
+	count   *int
+}
+
+func counting[F any](c actor.SenderContext, request func(*actor.PID, any, time.Duration) F, count *int) actor.SenderContext {
+	return any(countingContext[F]{c, request, count}).(actor.SenderContext)
+}
+
+func (c countingContext[F]) RequestFuture(pid *actor.PID, message any, timeout time.Duration) F {
+	*c.count++
+	return c.request(pid, message, timeout)
+}
+
+func TestRequestUsesTheRequestFutureOfTheApplicationsContext(t *testing.T) {
+	onFarm(t, receiving(locator), func(f *farm) {
+		root, count := f.Node(client).System.Root, 0
+		_, err := f.clusters[client].Request("a", "kind", []byte("where"), cluster.WithContext(counting(root, root.RequestFuture, &count)))
+		require.NoError(f.t, err)
+		require.Equal(f.t, 1, count)
+	})
+}
+
 func TestHeldCallIsNoOverload(t *testing.T) {
 	kinds := func() []*cluster.Kind {
 		return []*cluster.Kind{cluster.NewKind("kind", actor.PropsFromFunc(endless, actors.ShedAfter(50*time.Millisecond)))}

@@ -29,7 +29,9 @@ type requests[F protoactor.Future] struct {
 
 func newRequests[F protoactor.Future](s *caches, future requestFunc[F], newFuture futureFunc[F]) requests[F] {
 	return requests[F]{s, future, func(config *cluster.GrainCallConfig) {
-		config.Context = any(retrying[F]{config.Context, newFuture}).(actor.SenderContext)
+		if protoactor.IsStandardContext(config.Context) { // the application's may have its own RequestFuture
+			config.Context = any(retrying[F]{config.Context, newFuture}).(actor.SenderContext)
+		}
 	}}
 }
 
