@@ -29,6 +29,8 @@ const (
 	suspectPatience = 3 * time.Second
 	// maxLaps is how often an idle grain looks for further one-way messages. One that keeps sending to itself would never stop.
 	maxLaps = 3
+	// After lapTime it begins no further lap, because calls wait meanwhile, and a steady backlog makes each lap long.
+	lapTime = time.Second
 )
 
 var errCutByMove = rma.Unknown(cause.Reword(ErrActorEnded, "the grain had to move before its Await had finished"))
@@ -80,7 +82,8 @@ type stay struct {
 	lapping bool // a lap is in the mailbox
 	quiet   bool // the grain has been idle since that was posted
 	laps    int
-	closed  bool // the application has poisoned the grain
+	idle    time.Time // since when the grain has been idle; zero while it is busy
+	closed  bool      // the application has poisoned the grain
 }
 
 type heldMessage struct {
@@ -368,10 +371,11 @@ func (m *Move) next() any {
 		m.release(true)
 	}
 	quiet := !busy && len(s.ready) == 0
+	enough := s.idleFor(busy) > lapTime || s.laps >= maxLaps
 	switch {
 	case m.over.Load(), s.closed && (!busy || len(s.ready) > 0):
 		return m.stop()
-	case !busy && !s.lapping && (quiet && s.quiet || s.laps >= maxLaps && len(s.ready) <= 1):
+	case !busy && !s.lapping && (quiet && s.quiet || enough && len(s.ready) <= 1):
 		return m.stop()
 	case !s.lapping && (!busy || len(s.ready) > 0):
 		s.beginLap(busy)
@@ -383,6 +387,18 @@ func (m *Move) next() any {
 		m.setTimer()
 	}
 	return m.pop()
+}
+
+// idleFor records whether the grain is busy, and returns for how long it has not been.
+func (s *stay) idleFor(busy bool) time.Duration {
+	if busy {
+		s.idle = time.Time{}
+		return 0
+	}
+	if s.idle.IsZero() {
+		s.idle = time.Now()
+	}
+	return time.Since(s.idle)
 }
 
 func (s *stay) beginLap(busy bool) {

@@ -84,6 +84,7 @@ var shapes = []shape{
 		})
 		time.Sleep(1500 * ms)
 	}},
+	{"a steady backlog", 3 * time.Second, backlogged, func(p *program) { p.every(300*ms, p.asks(5*time.Second, read)) }},
 	{"a loop", 0, looping, func(p *program) { p.every(300*ms, p.asks(5*time.Second, read)) }},
 }
 
@@ -112,6 +113,24 @@ func worker(g *busyGrain) func(actor.Context) {
 		case *wrapperspb.UInt32Value:
 			g.see(int64(m.GetValue()))
 			await(c, 500*ms, answer)
+		}
+	}
+}
+
+// backlogged always has 1.5 s of work in its mailbox, and no Await.
+func backlogged(g *busyGrain) func(actor.Context) {
+	serve := worker(g)
+	return func(c actor.Context) {
+		switch c.Message().(type) {
+		case *cluster.ClusterInit:
+			for range 15 {
+				c.Send(c.Self(), tick{})
+			}
+		case tick:
+			time.Sleep(100 * ms)
+			c.Send(c.Self(), tick{})
+		default:
+			serve(c)
 		}
 	}
 }
