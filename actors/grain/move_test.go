@@ -327,6 +327,29 @@ func TestRequestUsesTheRequestFutureOfTheApplicationsContext(t *testing.T) {
 	})
 }
 
+func TestMoveDoesNotWaitForCallsThatAnotherNodeAnswers(t *testing.T) {
+	var worker *actor.PID
+	onFarm(t, receiving(func(c actor.Context) {
+		if _, ok := c.Message().([]byte); ok {
+			c.Forward(actor.NewPID(worker.Address, worker.Id))
+		}
+	}), func(f *farm) {
+		worker = f.Node(0).PID(f.Node(0).System.Root.Spawn(actor.PropsFromFunc(polls)).Id)
+		identity := f.ownedBy(2, 1)[0]
+		ctx, cancel := context.WithTimeout(f.t.Context(), time.Minute)
+		defer cancel()
+		for _, from := range []int{2, client} {
+			pid := f.clusters[from].Get(identity, "kind")
+			f.Node(from).System.Root.RequestFuture(pid, []byte("poll"), time.Minute)
+			go func() { _, _ = f.Node(from).Ask(ctx, pid, []byte("poll")) }()
+		}
+		time.Sleep(time.Second)
+		began := time.Now()
+		f.clusters[2].Shutdown(true)
+		require.Less(f.t, time.Since(began), 3*time.Second) // protoactor sleeps for 2 s
+	})
+}
+
 func TestHeldCallIsNoOverload(t *testing.T) {
 	kinds := func() []*cluster.Kind {
 		return []*cluster.Kind{cluster.NewKind("kind", actor.PropsFromFunc(endless, actors.ShedAfter(50*time.Millisecond)))}

@@ -42,6 +42,8 @@ type Callers struct {
 	Deadline func(actor.ReadonlyMessageHeader) (time.Time, bool)
 	// MayBeRemote reports whether a message is of a type that other nodes can send.
 	MayBeRemote func(message any) bool
+	// Elsewhere reports whether only other nodes still have the request of a call or future of this node.
+	Elsewhere func(sender *actor.PID) bool
 }
 
 // Move is the part of a grain that decides when it stops. A nil Move belongs to a process without hooks.
@@ -202,9 +204,9 @@ func (m *Move) noteUnanswered(message any, request Request) {
 	if m == nil || !isCall(message) {
 		return
 	}
+	sender := actor.UnwrapEnvelopeSender(message)
 	var future actor.Process
 	if request == nil {
-		sender := actor.UnwrapEnvelopeSender(message)
 		if protoactor.Bound(sender) != nil { // a PID caches its process when it is answered
 			return
 		}
@@ -212,6 +214,9 @@ func (m *Move) noteUnanswered(message any, request Request) {
 		if future, waits = m.life.System.ProcessRegistry.GetLocal(sender.Id); !waits {
 			return
 		}
+	}
+	if m.callers.Elsewhere(sender) { // it is answered without the grain
+		return
 	}
 	m.noteWork(message)
 	answered := m.owe(m.callerOf(message).timeout)
