@@ -350,6 +350,19 @@ func TestMoveDoesNotWaitForCallsThatAnotherNodeAnswers(t *testing.T) {
 	})
 }
 
+func TestGrainThatLoopsQuicklyStopsAtOnce(t *testing.T) {
+	onFarm(t, receiving(func(c actor.Context) {
+		switch c.Message().(type) {
+		case *cluster.ClusterInit, string:
+			time.Sleep(time.Millisecond)
+			c.Send(c.Self(), "again")
+		}
+	}), func(f *farm) {
+		require.NotNil(f.t, f.clusters[client].Get(f.ownedBy(2, 1)[0], "kind"))
+		require.Less(f.t, f.leave(2), 2800*time.Millisecond) // protoactor sleeps for 2 s
+	})
+}
+
 func TestHeldCallIsNoOverload(t *testing.T) {
 	kinds := func() []*cluster.Kind {
 		return []*cluster.Kind{cluster.NewKind("kind", actor.PropsFromFunc(endless, actors.ShedAfter(50*time.Millisecond)))}
