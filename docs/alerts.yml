@@ -9,7 +9,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot reach {{ $labels.peer }} on any rail"
-          what_to_do: "Check the peer's process and host. The alert ends when the two reconnect, or after an hour."
+          what_to_do: "Check the peer's process and host. The alert ends when the two reconnect, when a cluster removes the peer, or after an hour."
       - alert: RailyardRailDown
         expr: max without (rail) (railyard_rail_up) == 0
         for: 1m

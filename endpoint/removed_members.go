@@ -14,6 +14,12 @@ import (
 
 // This file ends the session with a member that the cluster has removed.
 
+// Connected implements hostapi.Manager.
+func (v managerView) Connected(address string) bool {
+	e := v.m.peer(address)
+	return e != nil && e.Err() == nil
+}
+
 // Dismiss implements hostapi.Manager.
 func (v managerView) Dismiss(address string, wait time.Duration) {
 	m := v.m

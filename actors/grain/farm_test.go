@@ -30,6 +30,7 @@ type farm struct {
 	t        *testing.T
 	clusters [4]*cluster.Cluster
 	warnings warnings
+	outsider bool // a node that starts does not join
 }
 
 // warnings is a test whose nodes' log is kept.
@@ -59,6 +60,9 @@ func onFarm(t *testing.T, kinds func() []*cluster.Kind, test func(*farm)) {
 	bubble.Test(t, func(t *testing.T) {
 		f, all := &farm{t: t, warnings: warnings{TB: t}}, kinds()
 		f.Cluster = actorstest.New(&f.warnings, len(f.clusters), actorstest.Links(time.Millisecond, 0), actorstest.Setup(func(n *actorstest.Node) {
+			if f.outsider {
+				return
+			}
 			provider, err := membership.New(n.Node, membership.Config{Seeds: discovery.Static("node0-rail0:7400", "node1-rail0:7400"), Quorum: 2})
 			require.NoError(t, err)
 			c := cluster.New(n.System, cluster.Configure("farm", provider, grain.Lookup(n.Node), actors.ClusterRemote(n.Node),

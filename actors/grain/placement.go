@@ -144,6 +144,10 @@ func (p *placement) note(a *answer) {
 
 // serve answers with the grain's activation, which it starts if it may.
 func (p *placement) serve(c actor.Context, from caller) {
+	if err := p.nameplate.check(p.node.Address(), from); err != nil {
+		p.respond(from, nil, err)
+		return
+	}
 	id := from.GetClusterIdentity()
 	switch a := p.grains[keyOf(id)]; {
 	case a == nil:

@@ -141,6 +141,7 @@ func TestRemovedMemberDoesNotHideANewcomer(t *testing.T) {
 		a.settle(now)
 	}
 	require.Len(t, a.view(), 2)
+	newcomer.begin(now)
 	b.meet(now, newcomer)
 	newcomer.meet(now, b)
 	b.ping(now, newcomer, 0)

@@ -1,6 +1,8 @@
 package membership
 
 import (
+	"context"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -26,9 +28,31 @@ func (g gossip) Receive(c actor.Context) {
 	case *cluster.GossipRequest:
 		g.ReceiveState(m.GetState(), c) // the rest of protoactor's handler has no effect
 		c.Respond(new(cluster.GossipResponse))
+	case *cluster.SendGossipStateRequest:
+		g.GossipActor.Receive(quietly{c})
 	default:
 		g.GossipActor.Receive(c)
 	}
+}
+
+// quietly is a context that logs warnings at the level for debugging. protoactor warns of each request to a member that has failed, which
+// the roster reports once.
+type quietly struct{ actor.Context }
+
+// Logger implements actor.Context.
+func (q quietly) Logger() *slog.Logger { return slog.New(demoting{q.Context.Logger().Handler()}) }
+
+type demoting struct{ slog.Handler }
+
+// Handle implements slog.Handler.
+func (d demoting) Handle(ctx context.Context, r slog.Record) error {
+	if r.Level == slog.LevelWarn {
+		r.Level = slog.LevelDebug
+	}
+	if !d.Enabled(ctx, r.Level) {
+		return nil
+	}
+	return d.Handler.Handle(ctx, r)
 }
 
 // replaceGossip runs right after the cluster has started its own actor, which has no state yet.

@@ -3,10 +3,12 @@ package membership
 import (
 	"slices"
 	"time"
+
+	"railyard/actors/internal/clusterpb"
 )
 
-// This file decides when a silent member is removed. memberlist's verdict alone would not do: it may be a minority's, and it is late when
-// clients or several members have gone. So the members also ask each other, in their pings.
+// This file decides when a silent member is removed. memberlist's verdict alone would not do: it may be a minority's, is late when
+// several members have gone, and never comes for a stranded one. So the members also ask each other, in their pings.
 
 // silentFor reports whether the member at an address is unknown, or has been silent for that long.
 func (r *roster) silentFor(now time.Time, address string, long time.Duration) bool {
@@ -14,14 +16,27 @@ func (r *roster) silentFor(now time.Time, address string, long time.Duration) bo
 	return p == nil || now.Sub(p.seen) >= long
 }
 
-// suspects returns the addresses that this node's pings ask about.
+// suspects returns the addresses that this node's pings ask about. A client soon names a member that it has never reached.
 func (r *roster) suspects(now time.Time) (addresses []string) {
 	for address, p := range r.peers {
-		if p.listed != nil && r.silentFor(now, address, r.cfg.Timeout) {
+		unreached := r.client && p.timeout == 0 && r.silentFor(now, address, r.pace.pingEvery())
+		if p.listed != nil && (unreached || r.silentFor(now, address, r.cfg.Timeout)) {
 			addresses = append(addresses, address)
 		}
 	}
 	return addresses
+}
+
+// unreachedBy returns those of a client's suspects that are well.
+func (r *roster) unreachedBy(now time.Time, ping *clusterpb.Signal) (members []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, address := range ping.GetSilent() {
+		if p := r.peers[address]; p != nil && p.listed != nil && now.Sub(p.heard) < r.pace.silentAfter() && ping.GetCluster() == r.name {
+			members = append(members, address)
+		}
+	}
+	return members
 }
 
 // confirmSuspects returns those of the asker's suspects that are silent here too. It takes less silence than the asker needs to ask, so
@@ -31,12 +46,12 @@ func (r *roster) confirmSuspects(now time.Time, suspects []string) []string {
 }
 
 // allConfirm reports whether the members that have lately answered the question about a suspect make a quorum, and all confirm it. A
-// member with v0.10.0 never does.
+// member with v0.10.0 never does, and a stranded one has no say.
 func (r *roster) allConfirm(now time.Time, address string) bool {
 	firstAsked := r.peers[address].seen.Add(r.cfg.Timeout)
 	votes := r.ownVote()
 	for _, p := range r.peers {
-		if p.listed == nil || p.granted.Before(firstAsked) || now.Sub(p.granted) >= r.cfg.lease() {
+		if p.listed == nil || p.granted.Before(firstAsked) || now.Sub(p.granted) >= r.cfg.lease() || now.Sub(p.heard) >= r.cfg.lease() {
 			continue
 		}
 		if !slices.Contains(p.confirmed, address) {
@@ -49,17 +64,18 @@ func (r *roster) allConfirm(now time.Time, address string) bool {
 
 // mayRemove reports whether a member has been silent for long enough, while this node had a quorum, and the others miss it too.
 func (r *roster) mayRemove(now time.Time, address string) bool {
-	leaseOver := r.silentFor(now, address, r.cfg.removeAfter())
+	longer := Config{Timeout: max(r.cfg.Timeout, r.peers[address].timeout)} // an older member's lease follows its own Timeout
+	leaseOver := r.silentFor(now, address, longer.removeAfter())
 	inMajority := r.hasQuorum() && now.Sub(r.since) >= r.cfg.Timeout
 	return leaseOver && inMajority && (!r.peers[address].alive() || r.allConfirm(now, address))
 }
 
-// nearsRemoval reports whether a listed member is in the last part of the silence after which it is removed.
-func (r *roster) nearsRemoval(now time.Time, address string) bool {
+// missesPings reports whether a listed member has missed several pings, and is not yet to be removed.
+func (r *roster) missesPings(now time.Time, address string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	p := r.peers[address]
-	return p != nil && p.listed != nil && r.silentFor(now, address, r.cfg.lease()) && !r.silentFor(now, address, r.cfg.removeAfter())
+	return p != nil && p.listed != nil && r.silentFor(now, address, r.pace.silentAfter()) && !r.silentFor(now, address, r.cfg.removeAfter())
 }
 
 // silentMembers returns when those were last seen that have missed several pings, by ID.

@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 )
 
-// memberlist takes b for alive throughout, as it does for long after many clients have gone.
+// memberlist takes b for alive throughout, as it does for long after several members have gone.
 func TestAMemberIsRemovedOnlyIfTheOthersMissItToo(t *testing.T) {
 	for _, reachesThird := range []bool{false, true} {
 		a, b, now := pair()
@@ -18,6 +18,7 @@ func TestAMemberIsRemovedOnlyIfTheOthersMissItToo(t *testing.T) {
 		a.meet(now, c)
 		c.meet(now, a)
 		c.meet(now, b)
+		b.meet(now, c)
 		for second := range 20 {
 			at := now.Add(time.Duration(second) * time.Second)
 			if reachesThird {
@@ -52,7 +53,7 @@ func TestALostQuorumNamesAShortageOfCPUTime(t *testing.T) {
 	}
 }
 
-// memberlist's gossip rarely reaches a client while it takes many that have ended for alive.
+// memberlist's gossip does not reach a client.
 func TestAnAnswerShowsThatTheAskerLacksAMember(t *testing.T) {
 	a, b, now := pair()
 	lacks := func() bool {
@@ -67,4 +68,62 @@ func TestAnAnswerShowsThatTheAskerLacksAMember(t *testing.T) {
 	require.True(t, lacks())
 	a.meet(now, c)
 	require.False(t, lacks())
+}
+
+// An older member follows only its own Timeout, so each end must be safe without the other's help.
+func TestEachEndAllowsForAnotherTimeout(t *testing.T) {
+	short, long, now := pair()
+	long.cfg.Timeout = 4 * defaultTimeout
+	third := testRoster("c:1", "C")
+	short.meet(now, third)
+	third.meet(now, short)
+	long.ping(now, short, 0)
+	short.note(now, long.address, "")
+	for second := range 30 {
+		at := now.Add(time.Duration(second) * time.Second)
+		short.ping(at, third, 0)
+		long.settle(at)
+		require.Equal(t, second < 4, long.hasQuorum(), "after %d s", second)
+		require.Equal(t, second < 28, short.peers[long.address].listed != nil, "after %d s", second)
+	}
+}
+
+// Its ping does not delay its removal, so a grant could outlast that.
+func TestAStrandedMemberIsNotGranted(t *testing.T) {
+	a, b, now := pair()
+	now = now.Add(2 * time.Second)
+	a.settle(now)
+	require.True(t, a.stranded, "it has never had a quorum")
+	a.ping(now, b, 0)
+	require.False(t, a.hasQuorum())
+	a.ping(now.Add(time.Millisecond), b, 0)
+	require.True(t, a.hasQuorum())
+}
+
+// This member alone reaches the two, and would lose its quorum with them.
+func TestStrandedMembersDoNotVoteForEachOthersRemoval(t *testing.T) {
+	hub, a, now := pair()
+	b := testRoster("c:1", "C")
+	hub.meet(now, b)
+	b.meet(now, hub)
+	for _, r := range []*roster{hub, a, b} {
+		r.cfg.Quorum = 3
+	}
+	for range 60 {
+		now = now.Add(time.Second / 2)
+		pings := hub.duePings(now)
+		for _, other := range []*roster{a, b} {
+			other.settle(now)
+			answer, _ := other.receive(now, pings[other.address])
+			hub.receive(now, answer)
+		}
+		hub.settle(now)
+	}
+	require.True(t, a.stranded)
+	require.Len(t, hub.view(), 3)
+}
+
+func TestANewIDIsNotTakenByHearsay(t *testing.T) {
+	a, b, _ := pair()
+	require.Empty(t, a.merge(withEpoch(b.self, 1)))
 }

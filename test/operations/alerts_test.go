@@ -130,7 +130,7 @@ var scenarios = []scenario{
 	{name: "this member leaves, and its node runs on", quorum: 1, play: func(p *pair) {
 		cluster.GetCluster(p.Node(0).System).Shutdown(true)
 	}},
-	{name: "a member crashes", quorum: 1, fired: "PeerLost MemberRemoved", ongoing: "PeerLost MemberRemoved", play: func(p *pair) { p.Kill(1) }},
+	{name: "a member crashes", quorum: 1, fired: "MemberRemoved", ongoing: "MemberRemoved", play: func(p *pair) { p.Kill(1) }},
 	{name: "a crash takes the quorum", quorum: 2, fired: "PeerLost NoQuorum QuorumLost", ongoing: "PeerLost NoQuorum QuorumLost",
 		play: func(p *pair) { p.Kill(1) }},
 	{name: "a partition takes the quorum between two scrapes", quorum: 2, fired: "QuorumLost", ongoing: "QuorumLost", play: func(p *pair) {

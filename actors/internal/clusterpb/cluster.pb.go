@@ -134,7 +134,8 @@ type Signal struct {
 	TimeoutNs int64                  `protobuf:"varint,12,opt,name=timeout_ns,json=timeoutNs,proto3" json:"timeout_ns,omitempty"`
 	// The addresses of the members that are silent at the asker. An answer repeats those that are silent at the answerer too.
 	Silent        []string `protobuf:"bytes,13,rep,name=silent,proto3" json:"silent,omitempty"`
-	Records       uint32   `protobuf:"varint,14,opt,name=records,proto3" json:"records,omitempty"` // in an answer: how many a state exchange with the answerer would yield
+	Records       uint32   `protobuf:"varint,14,opt,name=records,proto3" json:"records,omitempty"`   // in an answer: how many a state exchange with the answerer would yield
+	Stranded      bool     `protobuf:"varint,15,opt,name=stranded,proto3" json:"stranded,omitempty"` // too few members answer the sender in time for a quorum, so the signal counts as silence
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -265,6 +266,13 @@ func (x *Signal) GetRecords() uint32 {
 		return x.Records
 	}
 	return 0
+}
+
+func (x *Signal) GetStranded() bool {
+	if x != nil {
+		return x.Stranded
+	}
+	return false
 }
 
 // Record describes one process of a member.
@@ -551,7 +559,7 @@ const file_actors_internal_clusterpb_cluster_proto_rawDesc = "" +
 	"\n" +
 	"'actors/internal/clusterpb/cluster.proto\x12\x10railyard.cluster\"\x1c\n" +
 	"\x06Packet\x12\x12\n" +
-	"\x04data\x18\x01 \x01(\fR\x04data\"\xa6\x03\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\"\xc2\x03\n" +
 	"\x06Signal\x121\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1d.railyard.cluster.Signal.KindR\x04kind\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
@@ -568,7 +576,8 @@ const file_actors_internal_clusterpb_cluster_proto_rawDesc = "" +
 	"\n" +
 	"timeout_ns\x18\f \x01(\x03R\ttimeoutNs\x12\x16\n" +
 	"\x06silent\x18\r \x03(\tR\x06silent\x12\x18\n" +
-	"\arecords\x18\x0e \x01(\rR\arecords\")\n" +
+	"\arecords\x18\x0e \x01(\rR\arecords\x12\x1a\n" +
+	"\bstranded\x18\x0f \x01(\bR\bstranded\")\n" +
 	"\x04Kind\x12\b\n" +
 	"\x04PING\x10\x00\x12\n" +
 	"\n" +

@@ -9,6 +9,8 @@ import (
 
 // Manager is the *endpoint.Manager of a [Governor], as its node sees it. It is safe for concurrent use, and no method blocks.
 type Manager interface {
+	// Connected reports whether there is a session with the node at address.
+	Connected(address string) bool
 	// Dismiss ends the session with the node at address, and gives up the messages that wait for one. A peer that still responds first gets
 	// up to wait for the open requests in both directions.
 	Dismiss(address string, wait time.Duration)

@@ -4,6 +4,7 @@ package cluster
 
 import (
 	"fmt"
+	"os"
 	"testing"
 	"time"
 
@@ -129,4 +130,19 @@ func (s *site) pauseOne() {
 	s.sweep(0)
 	require.EqualValues(s.t, 1, s.state(2).QuorumLosses)
 	require.Positive(s.t, s.report("a member is stopped for 12 s").overlaps, "the counters do not notice an overlap")
+}
+
+func TestAnotherClusterAtACrashedAddressAnswersNoCall(t *testing.T) {
+	s, staging := newSite(t), t.TempDir()
+	s.startAll(counters.Awaiting)
+	s.processes[4].Kill()
+	s.runWith("", settings{Index: 4, Store: staging, Stranger: true})
+	s.report("before the stranger")
+	time.Sleep(25 * time.Second)
+	seen := s.report("beside the stranger")
+	require.Greater(t, seen.calls, 10_000)
+	require.Zero(t, seen.overlaps)
+	started, err := os.ReadDir(staging)
+	require.NoError(t, err)
+	require.Empty(t, started, "the stranger has started grains")
 }

@@ -56,6 +56,7 @@ type settings struct {
 	Index                int
 	ClientPort           int    // 0 for a member
 	Store                string // a directory
+	Stranger             bool   // it is the only member of another cluster
 	Authority, Cert, Key []byte
 }
 
@@ -72,11 +73,12 @@ func host(member, nic int) string { return fmt.Sprintf("10.%d.0.%d", nic+1, memb
 
 type member struct {
 	counters.App
-	server *nodeproc.Server
-	client bool
-	loaded atomic.Int64 // how many counters get calls
-	stop   atomic.Bool
-	load   sync.WaitGroup
+	server   *nodeproc.Server
+	client   bool
+	stranger bool
+	loaded   atomic.Int64 // how many counters get calls
+	stop     atomic.Bool
+	load     sync.WaitGroup
 }
 
 func startMember(server *nodeproc.Server, s settings) (string, error) {
@@ -89,7 +91,7 @@ func startMember(server *nodeproc.Server, s settings) (string, error) {
 	system := actors.NewSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
 		return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", s.Index)
 	}))
-	m := &member{App: counters.App{Store: s.Store}, server: server, client: s.ClientPort != 0}
+	m := &member{App: counters.App{Store: s.Store}, server: server, client: s.ClientPort != 0, stranger: s.Stranger}
 	port := fmt.Sprint(":", cmp.Or(s.ClientPort, 7400))
 	node, err := actors.Start(system, actors.Config{
 		Rails:      []rail.Binding{rail.TCP(host(s.Index, 0) + port), rail.TCP(host(s.Index, 1) + port)},
@@ -113,13 +115,17 @@ func (m *member) join(n *actors.Node) error {
 	for i := range 3 {
 		seeds = append(seeds, host(i, 0)+":7400,"+host(i, 1)+":7400")
 	}
-	provider, err := membership.New(n, membership.Config{Seeds: discovery.Static(seeds...), Quorum: members/2 + 1})
+	name, cfg := "lab", membership.Config{Seeds: discovery.Static(seeds...), Quorum: members/2 + 1}
+	if m.stranger {
+		name, cfg = "staging", membership.Config{Seeds: discovery.Static(n.Address()), Quorum: 1}
+	}
+	provider, err := membership.New(n, cfg)
 	if err != nil {
 		return err
 	}
 	m.Node = n
 	m.Cluster = cluster.New(n.ActorSystem(),
-		cluster.Configure("lab", provider, grain.Lookup(n), actors.ClusterRemote(n), cluster.WithKinds(m.Kind())))
+		cluster.Configure(name, provider, grain.Lookup(n), actors.ClusterRemote(n), cluster.WithKinds(m.Kind())))
 	if m.client {
 		m.Cluster.StartClient()
 	} else {

@@ -108,11 +108,18 @@ func (s *site) logged() string {
 
 // run starts a process on a member's host.
 func (s *site) run(i, clientPort int) *nodeproc.Process {
+	return s.runWith(s.programs[i], settings{Index: i, ClientPort: clientPort, Store: s.store})
+}
+
+func (s *site) runWith(program string, own settings) *nodeproc.Process {
+	i := own.Index
 	leaf, err := s.authority.Issue(certs.Request{Names: []string{host(i, 0), host(i, 1)}})
 	require.NoError(s.t, err)
-	p, err := nodeproc.Start(s.t.Context(),
-		settings{Index: i, ClientPort: clientPort, Store: s.store, Authority: s.authority.PEM(), Cert: leaf.CertPEM, Key: leaf.Key},
-		nodeproc.Options{Within: s.hosts[i].Do, Program: s.programs[i], Stderr: s.log, Listeners: []nodeproc.Listener{callEvent.Listen(s.count)}})
+	own.Authority = s.authority.PEM()
+	own.Cert = leaf.CertPEM
+	own.Key = leaf.Key
+	p, err := nodeproc.Start(s.t.Context(), own,
+		nodeproc.Options{Within: s.hosts[i].Do, Program: program, Stderr: s.log, Listeners: []nodeproc.Listener{callEvent.Listen(s.count)}})
 	require.NoError(s.t, err)
 	s.t.Cleanup(p.Kill)
 	return p

@@ -80,11 +80,17 @@ func upgradeAndRollBack(t *testing.T, commit string, loaded int) {
 }
 
 func TestMixedReleasesUnderFaults(t *testing.T) {
-	s, earlier := newSite(t), buildEarlier(t, v10)
-	s.programs = [members]string{0: earlier, 3: earlier}
+	s, programs := newSite(t), []string{buildEarlier(t, v10), buildEarlier(t, v11), ""}
+	s.programs = [members]string(append(programs, programs[1:]...))
 	s.startAll(counters.Awaiting)
-	for i := range 2 { // a member of each release
+	for i, program := range programs { // these clients stay
+		s.command(s.runWith(program, settings{Index: 4, ClientPort: 7401 + i, Store: s.store}), loadCommand, s.loaded)
+	}
+	for i := range programs { // a member of each release
 		s.killOne(i)
-		s.partitionOne(3 + i)
+		s.partitionOne(i)
+	}
+	for _, next := range []string{"", programs[1]} {
+		require.Zero(t, s.deploy("beside clients of each release", next).overlaps)
 	}
 }

@@ -27,6 +27,8 @@ type profile struct {
 	episodes []func(*world)
 	// polling replaces package membership by a provider that polls a registry.
 	polling bool
+	// site replaces the world by a site.
+	site bool
 }
 
 var profiles = map[string]profile{
@@ -36,6 +38,7 @@ var profiles = map[string]profile{
 	}},
 	"planned": {episodes: []func(*world){(*world).planned}},
 	"busy":    {episodes: []func(*world){(*world).busy}},
+	"site":    {site: true},
 	"outages": {episodes: []func(*world){(*world).outage}},
 	"cuts":    {episodes: []func(*world){(*world).shortCut}},
 	"leaves":  {episodes: []func(*world){func(w *world) { w.leaveAmid(w.pick(w.nodes(true), 1)[0]) }}},

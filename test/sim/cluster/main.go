@@ -2,6 +2,8 @@
 //
 //	go run ./test/sim/cluster --seeds 300         3 to 7 members under joins, leaves, kills, cuts, partitions and saturated links
 //	go run ./test/sim/cluster --profile polling   joins, leaves and kills with a provider whose members learn of them at different times
+//	go run ./test/sim/cluster --profile site      reused addresses, a second cluster, jobs, links that half work, and mixed timeouts
+//	go run ./test/sim/cluster --jobs 3600         what an hour of short-lived clients leaves behind
 //	go run ./test/sim/cluster --disthash          protoactor's lookup, which must fail
 //	go run ./test/sim/cluster --members 50        how long a large cluster takes to form and to recover, and its idle traffic
 //
@@ -10,6 +12,9 @@
 //
 // The profile "busy" moves grains that poll, stream, write behind, have timers and children, or send to themselves (shapes.go). Each must
 // get its sender's messages without gaps, drop none while it runs, finish what it has accepted, and take no request after Stopping.
+//
+// At the site, no other cluster may answer a call, and the others must take over from a member without a quorum within three timeouts. A
+// healthy history may log no warning, and nobody may dial a job. Its faults leave the members with a quorum connected to each other.
 //
 // It requires that no grain ever has two activations, that no confirmed write is lost, and that the members agree and all grains answer
 // within 30 s of each repair. In planned changes no call may fail or be slow, and each stop must be quick and return nil. A majority must
@@ -36,10 +41,11 @@ func main() {
 	from := flag.Uint64("from", 1, "the first seed")
 	seeds := flag.Uint64("seeds", 100, "how many seeds to run")
 	name := flag.String("profile", "",
-		`"planned", "busy", "outages", "cuts", "leaves" or "restart" runs only such episodes; "polling" polls a registry`)
+		`"planned", "busy", "outages", "cuts", "leaves" or "restart" runs only such episodes; "polling" and "site" change the world`)
 	disthash := flag.Bool("disthash", false, "use protoactor's lookup")
 	only := flag.String("shape", "", "the busy grains have only the shapes whose names contain this")
 	members := flag.Int("members", 0, "run no seeds, but measure a cluster of this size")
+	jobs := flag.Int("jobs", 0, "run no seeds, but so many short-lived clients, one a second")
 	testing.Init()
 	flag.Parse()
 	profile, known := profiles[*name]
@@ -59,13 +65,20 @@ func main() {
 				if profile.polling {
 					w.registry = new(registry)
 				}
-				w.run(t)
+				if profile.site {
+					w.runSite(t)
+				} else {
+					w.run(t)
+				}
 			})
 		}
 		fmt.Printf("%d seeds passed: %s\n", *seeds, &all)
 	}
 	if *members > 0 {
 		run = func(t *testing.T) { bubble.Test(t, func(t *testing.T) { measure(t, *members) }) }
+	}
+	if *jobs > 0 {
+		run = func(t *testing.T) { bubble.Test(t, func(t *testing.T) { measureJobs(t, *jobs) }) }
 	}
 	testing.Main(func(string, string) (bool, error) { return true, nil }, []testing.InternalTest{{Name: "cluster", F: run}}, nil, nil)
 }
