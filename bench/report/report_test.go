@@ -54,3 +54,17 @@ func TestCallersChartNeedsItsRows(t *testing.T) {
 	_, err = callersChart(nil)
 	require.ErrorContains(t, err, "put4k x1")
 }
+
+func TestWideChartNeedsItsRows(t *testing.T) {
+	var lines []bars.Line
+	for _, r := range wideRows() {
+		lines = append(lines, bars.Line{Load: r.Load, Values: [2]float64{190, 20}})
+	}
+	c, err := wideChart(lines)
+	require.NoError(t, err)
+	assert.Equal(t, 4, strings.Count(c.SVG(), `<path d="M`))
+	assert.Contains(t, c.SVG(), ">200 MB/s<")
+	assert.NotContains(t, c.SVG(), "NaN")
+	_, err = wideChart(nil)
+	require.ErrorContains(t, err, "wide put x1, 2 NICs")
+}
