@@ -94,7 +94,7 @@ func (s *Session) largeOnPaths() uint64 {
 	bytes := 0.0
 	for g := range s.lanes.live() {
 		if g.takesData() {
-			bytes += g.lane.Rate * (2 * g.lane.path.RoundTrip()).Seconds()
+			bytes += g.lane.Rate * (2 * g.lane.MinRoundTrip).Seconds()
 		}
 	}
 	return uint64(bytes)

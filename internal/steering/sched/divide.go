@@ -1,6 +1,9 @@
 package sched
 
-import "math"
+import (
+	"math"
+	"time"
+)
 
 // fastCarriers describes the carriers that are not clearly slower than the fastest. Prices are in seconds per byte.
 type fastCarriers struct{ leastPrice, meanPrice float64 }
@@ -22,6 +25,34 @@ func newFastCarriers(carriers []*Path) fastCarriers {
 
 func (f fastCarriers) includes(price float64) bool { return price < f.leastPrice*clearGain }
 
+// sustainedRate averages a path's rate over the time for which it has recently had data in flight. The rate that steers small traffic rises
+// with one quick sample, which may be the burst of a shaper that has rested. A share by that rate would overrun the path, and let the others
+// rest in turn.
+type sustainedRate struct {
+	bytes      float64
+	busy, late float64 // seconds with data in flight, and those of them in which it has queued
+}
+
+func (r *sustainedRate) add(bytes uint64, elapsed time.Duration, late bool) {
+	r.bytes += float64(bytes)
+	r.busy += elapsed.Seconds()
+	if late {
+		r.late += elapsed.Seconds()
+	}
+}
+
+func (r *sustainedRate) fade(keep float64) {
+	*r = sustainedRate{bytes: r.bytes * keep, busy: r.busy * keep, late: r.late * keep}
+}
+
+// price returns the seconds per byte, or 0 unless data has queued. The time of data that has not is mostly its round trip.
+func (r *sustainedRate) price() float64 {
+	if r.late < sampleTime.Seconds() || r.bytes < sampleBytes {
+		return 0
+	}
+	return r.busy / r.bytes
+}
+
 // Outlook says how a carrier would deliver more bulk data: at Rate bytes per second, from Start on. That is in seconds, as Path.Finish
 // counts them, and is infinite if the carrier takes nothing now.
 type Outlook struct{ Start, Rate float64 }
@@ -33,7 +64,7 @@ type Outlook struct{ Start, Rate float64 }
 // A full carrier counts with the rate that it has shown: no more data can test a guess that it is faster.
 func (p *Path) Outlook(further uint64, full bool) Outlook {
 	backlog := p.backlog()
-	price := max(p.price(backlog), p.transit.least) // parts that are too short to queue do not lower a rate, but their times bound it
+	price := max(p.price(backlog), p.transit.least, p.sustained.price()) // parts that are too short to queue do not lower the rate
 	if fast := p.s.fast; fast.includes(price) && (price < fast.meanPrice || !p.rate.limit) {
 		price = fast.meanPrice
 	}

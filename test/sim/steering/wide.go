@@ -22,8 +22,8 @@ func idealRate(s steergen.Site) float64 {
 	if l.Kind == steergen.Calls { // the actor's
 		trip += wakeup
 	}
-	if first := s.Rails[0]; l.Window() > float64(l.Size) { // a transfer's last packet also has the start of the next one
-		trip += seconds(float64(first.Packet) / first.Rate)
+	if l.Window() > float64(l.Size) { // a transfer's last packet also has the start of the next one
+		trip += seconds(float64(s.Rails[0].Packet*len(s.Rails)) / s.Rate())
 	}
 	return min(s.Rate(), l.Window()/(float64(l.Size)/s.Rate()+trip.Seconds()))
 }

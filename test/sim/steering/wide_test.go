@@ -1,7 +1,9 @@
 package main
 
 import (
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 
@@ -45,4 +47,14 @@ func TestOneWayMessagesFillLongPaths(t *testing.T) {
 	rails := nics(4, 25, 2*ms)
 	s := siteOf(t, rails, 0, steergen.Load{Kind: steergen.Flood, Size: 4 << 20, Depth: 1})
 	assert.Greater(t, playSite(s, 200*ms, false)[0].Rates[0], usualFloor*s.Rate())
+}
+
+// A shaper's bucket holds more than a part, so a rail that has rested seems many times faster than it is.
+func TestALoneTransferFillsLinksWithDeepBuckets(t *testing.T) {
+	shaped := lan(100, 0)
+	shaped.Burst, shaped.Queue = 128<<10, 1<<20
+	for _, count := range []int{8, 16} {
+		s := siteOf(t, slices.Repeat([]steergen.Rail{shaped}, count), 0, steergen.Load{Kind: steergen.Gets, Size: 1 << 20, Depth: 1})
+		assert.Greater(t, playSite(s, time.Second, false)[0].Rates[0]/(float64(count)*shaped.Rate), fewNICsFloor, "%d NICs", count)
+	}
 }
