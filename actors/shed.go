@@ -31,7 +31,8 @@ var ErrOverloaded = request.ErrOverloaded
 // longer than d behind the decoding of other calls to the actor is refused undecoded.
 //
 // A RequestFuture from another node is refused like a call. One from the same node always runs, since the node does not see when it is
-// sent. So do Send, Request, notifications, continuations of [Await], system messages, a PoisonPill and an actor.MessageBatch.
+// sent. So do Send, Request, a future from actor.NewFuture, notifications, continuations of [Await], system messages, a PoisonPill and an
+// actor.MessageBatch.
 //
 // A call is refused only if its caller learns of that. So it runs if another actor has answered it, or still has it, as behind a broadcast
 // router. A future that an actor on its own node has forwarded always runs, because that node cannot tell.

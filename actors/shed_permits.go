@@ -15,6 +15,7 @@ import (
 const (
 	permitWantedType   = "railyard.PermitWanted"
 	permitGrantedType  = "railyard.PermitGranted"
+	permitRecalledType = "railyard.PermitRecalled"
 	permitReturnedType = "railyard.PermitReturned"
 )
 
@@ -43,8 +44,8 @@ func (p *permits) ask(f *foreignRequest) {
 	ticket := p.add(f)
 	f.peer.notify(f.id, permitWantedType, detail{number: ticket})
 	check := func() {
-		if !f.NeedsPermit() && p.remove(ticket) && !f.Refused() {
-			f.peer.notify(f.id, permitReturnedType, detail{number: ticket})
+		if !f.NeedsPermit() {
+			p.giveBack(f, ticket)
 		}
 	}
 	f.Watch(check)
@@ -60,6 +61,13 @@ func (p *permits) add(f *foreignRequest) (ticket uint64) {
 	p.lastTicket++
 	p.wanted[p.lastTicket] = f
 	return p.lastTicket
+}
+
+// giveBack returns a permit, unless it has been used or returned.
+func (p *permits) giveBack(f *foreignRequest, ticket uint64) {
+	if p.remove(ticket) && !f.Refused() {
+		f.peer.notify(f.id, permitReturnedType, detail{number: ticket})
+	}
 }
 
 // remove gives up a permit, and reports whether it was still wanted.
@@ -78,28 +86,49 @@ func (p *permits) remove(ticket uint64) bool {
 func (p *permits) accept(id request.ID, ticket uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if f := p.wanted[ticket]; f != nil && id == (request.ID{Caller: f.peer.address, Name: f.id}) {
+	if f := p.find(id, ticket); f != nil {
 		f.SetPermitted(true)
 	}
+}
+
+// recall gives back a permit for the request with that ID, which then runs.
+func (p *permits) recall(id request.ID, ticket uint64) {
+	p.mu.Lock()
+	f := p.find(id, ticket)
+	p.mu.Unlock()
+	if f != nil {
+		p.giveBack(f, ticket)
+	}
+}
+
+// find returns the request with that ticket and ID, or nil. The caller holds mu.
+func (p *permits) find(id request.ID, ticket uint64) *foreignRequest {
+	if f := p.wanted[ticket]; f != nil && id == (request.ID{Caller: f.peer.address, Name: f.id}) {
+		return f
+	}
+	return nil
 }
 
 // receivePermit handles a notice about a permit, and reports whether the message was one.
 func (q *requests) receivePermit(from *endpoint.Endpoint, d *session.Delivery) bool {
 	kind := d.Type.S
-	if kind != permitWantedType && kind != permitGrantedType && kind != permitReturnedType {
+	if kind != permitWantedType && kind != permitGrantedType && kind != permitRecalledType && kind != permitReturnedType {
 		return false
 	}
 	sender, ticket := q.node.senderOfDelivery(d), parseDetail(d.Payload).number
 	switch r := q.own(sender); {
 	case kind == permitGrantedType:
 		q.permits.accept(request.ID{Caller: from.Address(), Name: sender.GetId()}, ticket)
+	case kind == permitRecalledType:
+		q.permits.recall(request.ID{Caller: from.Address(), Name: sender.GetId()}, ticket)
 	case r == nil:
 	case kind == permitReturnedType:
 		r.TakeBack(request.Permit{Holder: from, Ticket: ticket})
 	default:
-		r.Want(request.Permit{Holder: from, Ticket: ticket}, func() {
-			q.node.peer(from.Address()).notify(sender.Id, permitGrantedType, detail{number: ticket})
-		})
+		notice := func(kind string) func() {
+			return func() { q.node.peer(from.Address()).notify(sender.Id, kind, detail{number: ticket}) }
+		}
+		r.Want(request.Permit{Holder: from, Ticket: ticket, Recall: notice(permitRecalledType)}, notice(permitGrantedType))
 	}
 	return true
 }

@@ -268,6 +268,25 @@ func TestAForwardedCallWaitsAnewAndHasAnUnknownOutcome(t *testing.T) {
 	})
 }
 
+func TestAForwardersOwnAnswerDoesNotWaitForTheBusyActor(t *testing.T) {
+	withShedding(t, func(t *testing.T, s *shedding) {
+		var want []string
+		for node := range 3 {
+			gateway := s.spawn(node, front(func(c actor.Context) {
+				sender, root := c.Sender(), c.ActorSystem().Root
+				c.Forward(s.pid)
+				time.AfterFunc(2*shedLimit, func() { root.Send(sender, []byte("fallback")) })
+			}))
+			s.occupy()
+			began := time.Now()
+			require.NoError(t, s.ask(gateway, "entry"))
+			require.Less(t, time.Since(began), 3*shedLimit)
+			want = append(want, "slow", "entry")
+			require.Equal(t, want, s.runs())
+		}
+	})
+}
+
 // Such messages have a call's PID as their sender, but no caller would learn of their loss.
 func TestWhatFollowsAnAnswerIsNotShed(t *testing.T) {
 	withShedding(t, func(t *testing.T, s *shedding) {

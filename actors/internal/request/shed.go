@@ -11,7 +11,8 @@ import (
 //
 // A node knows that by itself if it has had the only copy all along. Otherwise it asks the caller's node for a permit. That grants one
 // once the asker has the only copy that is left. An actor that has passed the request on may answer all the same, so until the permit is
-// used or returned, the caller's node holds back every answer. The asker returns it before its own actor runs.
+// used or returned, the caller's node holds back every answer. The asker returns it before its own actor runs, or when
+// the caller's node recalls it because an answer has come.
 
 // ErrOverloaded is the cause of a request that has waited too long for its actor.
 var ErrOverloaded = errors.New("the actor is overloaded")
@@ -36,6 +37,8 @@ type shedding struct {
 type Permit struct {
 	Holder Session
 	Ticket uint64
+	// Recall asks the holder to return the permit. It must not block.
+	Recall func()
 }
 
 // Queue records that a copy begins to wait for an actor of this node. With a zero time it may wait for as long as it takes.
@@ -152,8 +155,14 @@ func (r *Request) Defers() bool {
 	return !r.ended && r.shed.granted
 }
 
-// AfterPermit calls deliver once the permit is returned, or the request has ended. deliver must not block.
+// AfterPermit recalls the permit, and calls deliver once that is returned, or the request has ended. deliver must not block.
 func (r *Request) AfterPermit(deliver func()) {
+	r.mu.Lock()
+	permit := r.shed.wanted
+	r.mu.Unlock()
+	if permit != nil {
+		permit.Recall()
+	}
 	var delivered atomic.Bool // not a sync.Once, because deliver changes the request
 	check := func() {
 		if !r.Defers() && !delivered.Swap(true) {
