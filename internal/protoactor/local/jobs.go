@@ -52,6 +52,7 @@ func (js *Jobs) begin(t *Turn) {
 	if running := l.turns.running; running != nil && running.job != nil {
 		t.job = running.job
 		t.job.turns++
+		l.move.Load().noteFollowUp(l.Self)
 		return
 	}
 	if js.open == nil {

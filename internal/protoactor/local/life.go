@@ -128,18 +128,18 @@ func (l *Life) InvokeUserMessage(message any) {
 	if request != nil && protoactor.Stopping(l.process) {
 		l.checkStopped() // it may have stopped before it had hooks
 	}
+	move.beforeHandler()
 	switch stopped := l.stopped.Load(); {
 	case request == nil && !stopped:
 		l.Invoker.InvokeUserMessage(message)
-		move.noteUnanswered(message, nil)
+		move.afterHandler(message, nil, true)
 	case request == nil:
 	case stopped: // protoactor would discard it silently
 		l.deadLetter(message)
 	case l.WaitLimit > 0 && l.shed(request, message):
 	default:
-		if l.serve(request, func() { l.Invoker.InvokeUserMessage(message) }) {
-			move.noteUnanswered(message, request)
-		}
+		open := l.serve(request, func() { l.Invoker.InvokeUserMessage(message) })
+		move.afterHandler(message, request, open)
 	}
 }
 

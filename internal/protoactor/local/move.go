@@ -59,12 +59,16 @@ type Move struct {
 	owed atomic.Int32 // the calls that their handlers have left unanswered
 	// ignores is set if the last such call to end has timed out. None counts then, or a grain that ignores some calls would never be idle.
 	ignores atomic.Bool
+	// followUp is set if the running handler has sent a message to the grain or its child, or has continued a job.
+	followUp atomic.Bool
 
 	// Owner of the rest: the actor's goroutine.
 	slow     map[method]bool // the calls that have left the grain busy
 	indirect bool            // a one-way message has done so
-	dropped  bool            // a message is lost whose sender may have gone on
-	stay     *stay           // nil unless it is moving
+	// Whether the last call and the last continuation had a follow-up. If neither had, the grain's work does not come from its calls.
+	afterCall, afterTurn bool
+	dropped              bool  // a message is lost whose sender may have gone on
+	stay                 *stay // nil unless it is moving
 }
 
 // method is the type of a call. Those of generated clients all have one type, and an index.
@@ -192,6 +196,7 @@ func (m *Move) noteWork(message any) {
 	case m == nil:
 	case !isCall(message):
 		m.indirect = true
+		m.life.InterceptSends(true)
 	case m.slow == nil:
 		m.slow = map[method]bool{methodOf(message): true}
 	default:
@@ -199,11 +204,42 @@ func (m *Move) noteWork(message any) {
 	}
 }
 
-// noteUnanswered follows a handler that may have left a call unanswered. request is nil for a future of this node.
-func (m *Move) noteUnanswered(message any, request Request) {
+// noteFollowUp records that the grain has given work to an actor. It is safe for concurrent use.
+func (m *Move) noteFollowUp(to *actor.PID) {
+	if m == nil {
+		return
+	}
+	if rest, ok := strings.CutPrefix(to.GetId(), m.life.Self.Id); ok && (rest == "" || rest[0] == '/') {
+		m.followUp.Store(true)
+	}
+}
+
+// beforeHandler precedes each handler and continuation.
+func (m *Move) beforeHandler() {
+	if m != nil && m.indirect {
+		m.followUp.Store(false)
+	}
+}
+
+func (m *Move) afterContinuation() {
+	if m != nil {
+		m.afterTurn = m.followUp.Load()
+	}
+}
+
+// afterHandler follows the handler of a message. request is nil unless the node tracks the message as one, and open is false if that has ended.
+func (m *Move) afterHandler(message any, request Request, open bool) {
 	if m == nil || !isCall(message) {
 		return
 	}
+	m.afterCall = m.indirect && m.followUp.Load()
+	if open {
+		m.noteUnanswered(message, request)
+	}
+}
+
+// noteUnanswered follows a handler that may have left a call unanswered. request is nil for a future of this node.
+func (m *Move) noteUnanswered(message any, request Request) {
 	sender := actor.UnwrapEnvelopeSender(message)
 	var future actor.Process
 	if request == nil {
@@ -317,7 +353,7 @@ func (m *Move) patience(c caller, call any) time.Duration {
 	switch {
 	case m.stay.closed || m.slow[methodOf(call)]:
 		return c.patience
-	case m.indirect && c.blocks:
+	case m.indirect && c.blocks && (m.afterCall || m.afterTurn):
 		return min(c.patience, suspectPatience)
 	}
 	return 0

@@ -99,6 +99,7 @@ func (h Handover) Done() {
 
 // Sending implements protoactor.Hooks. It follows a request to the next process.
 func (l *Life) Sending(c actor.SenderContext, to *actor.PID, message *actor.MessageEnvelope) bool {
+	l.move.Load().noteFollowUp(to)
 	request := requestOf(message)
 	if request == nil || to == nil {
 		return false

@@ -143,6 +143,8 @@ func (t *Turn) take() {
 func (l *Life) run(t *Turn) {
 	returned := false
 	l.turns.running = t
+	move := l.move.Load()
+	move.beforeHandler()
 	defer func() {
 		l.turns.running, l.turns.paused = nil, !returned
 		t.jobs.end(t)
@@ -153,6 +155,7 @@ func (l *Life) run(t *Turn) {
 	} else {
 		t.run()
 	}
+	move.afterContinuation()
 	returned = true
 }
 

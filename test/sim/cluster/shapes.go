@@ -71,6 +71,10 @@ var shapes = []shape{
 	{"many jobs", 2 * time.Second, jobs(1500 * ms), func(p *program) { p.every(200*ms, p.asks(5*time.Second, read)) }},
 	{"short jobs of a slow handler", 0, jobs(10 * ms), func(p *program) { p.every(110*ms, p.asks(5*time.Second, read)) }},
 	{"writing behind", 0, writeBehind, func(p *program) { p.every(100*ms, p.asks(5*time.Second, read)) }},
+	{"writing behind with messages", 0, writeBehindWithMessages, func(p *program) { p.every(100*ms, p.asks(5*time.Second, read)) }},
+	{"reads beside a timer's Awaits", idleLimit, ticking(refreshing), func(p *program) {
+		p.every(300*ms, within(2*time.Second, p.asks(5*time.Second, read)))
+	}},
 	{"group commits", 0, ticking(groupCommit), func(p *program) { p.every(150*ms, p.asks(5*time.Second, read)) }},
 	{"ReenterAfter, and a child", 0, delegating, func(p *program) {
 		p.every(150*ms, p.asks(5*time.Second, work(300*ms)))
@@ -250,6 +254,46 @@ func ticking(inner func(*busyGrain) func(actor.Context)) func(*busyGrain) func(a
 				stop()
 			}
 			receive(c)
+		}
+	}
+}
+
+// refreshing is never idle, whatever its callers do.
+func refreshing(g *busyGrain) func(actor.Context) {
+	serve := worker(g)
+	return func(c actor.Context) {
+		if _, due := c.Message().(tick); due {
+			await(c, 500*ms, func() {})
+		}
+		serve(c)
+	}
+}
+
+// writeBehindWithMessages is writeBehind, but begins each write from a message to itself.
+func writeBehindWithMessages(g *busyGrain) func(actor.Context) {
+	dirty, writing := 0, false
+	next := func(c actor.Context) {
+		writing = dirty > 0
+		if writing {
+			c.Send(c.Self(), job{})
+		}
+	}
+	return func(c actor.Context) {
+		switch c.Message().(type) {
+		case *emptypb.Empty:
+			dirty++
+			g.locked(func() { g.accepted++ })
+			if !writing {
+				next(c)
+			}
+			c.Respond(done)
+		case job:
+			changes := dirty
+			dirty = 0
+			await(c, 200*ms, func() {
+				g.locked(func() { g.done += changes })
+				next(c)
+			})
 		}
 	}
 }
