@@ -227,7 +227,7 @@ func (m *Move) afterContinuation() {
 	}
 }
 
-// afterHandler follows the handler of a message. request is nil unless the node tracks the message as one, and open is false if that has ended.
+// afterHandler follows the handler of a message. request is nil unless the node tracks the message as one. open is false if it has ended.
 func (m *Move) afterHandler(message any, request Request, open bool) {
 	if m == nil || !isCall(message) {
 		return
