@@ -2,6 +2,7 @@ package grain_test
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -40,19 +41,21 @@ func TestErrorAndOneWarningNameAStranger(t *testing.T) {
 func TestStrangerIsRefusedWithAnyProvider(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		log := &warnings{TB: t}
-		nodes, provider := actorstest.New(log, 2), roster{}
+		nodes, provider := actorstest.New(log, 3), roster{}
 		var clusters []*cluster.Cluster
-		for i, name := range []string{"shop", "staging"} {
+		for i, name := range []string{"shop", "staging", "staging"} {
 			n := nodes.Node(i)
 			c := cluster.New(n.System, cluster.Configure(name, provider, grain.Lookup(n.Node), actors.ClusterRemote(n.Node),
 				cluster.WithKinds(cluster.NewKind(name, actor.PropsFromFunc(locator)))))
 			c.StartMember()
 			clusters = append(clusters, c)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		_, err := grain.Ask[[]byte](ctx, nodes.Node(0).Node, clusters[0], "alice", "staging", []byte("where"))
-		require.ErrorContains(t, err, `belongs to another cluster, "staging"`)
-		require.Equal(t, 1, strings.Count(log.String(), "other cluster settings"))
+		for i := range 20 {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			_, err := grain.Ask[[]byte](ctx, nodes.Node(0).Node, clusters[0], fmt.Sprint(i*7919, "-user"), "staging", []byte("where"))
+			cancel()
+			require.ErrorContains(t, err, `belongs to another cluster, "staging"`)
+		}
+		require.Equal(t, 2, strings.Count(log.String(), "other cluster settings"), "one for each stranger")
 	})
 }
