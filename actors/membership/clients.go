@@ -27,6 +27,7 @@ func (c clients) note(ping *clusterpb.Signal, unreached []string) {
 		passed.Listed = ""
 		passed.Refused = ""
 		passed.Silent = nil
+		passed.Stranded = true // or it would be passed on again
 		go c.transport.send(member, passed)
 	}
 }

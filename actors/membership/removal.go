@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -16,27 +17,40 @@ func (r *roster) silentFor(now time.Time, address string, long time.Duration) bo
 	return p == nil || now.Sub(p.seen) >= long
 }
 
-// suspects returns the addresses that this node's pings ask about. A client soon names a member that it has never reached.
+// suspects returns the addresses that this node's pings ask about. A client soon names a member that it has never reached. It also names
+// one that it has removed and memberlist takes for alive, since a member that only dials out could not return otherwise.
 func (r *roster) suspects(now time.Time) (addresses []string) {
 	for address, p := range r.peers {
 		unreached := r.client && p.timeout == 0 && r.silentFor(now, address, r.pace.pingEvery())
-		if p.listed != nil && (unreached || r.silentFor(now, address, r.cfg.Timeout)) {
+		wanted := p.listed != nil || r.client && p.alive()
+		if wanted && (unreached || r.silentFor(now, address, r.cfg.Timeout)) {
 			addresses = append(addresses, address)
 		}
 	}
 	return addresses
 }
 
-// unreachedBy returns those of a client's suspects that are well.
-func (r *roster) unreachedBy(now time.Time, ping *clusterpb.Signal) (members []string) {
+// unreachedBy returns those of a client's suspects that are well. A client of an earlier release names them late or never, so each member
+// assumes that it does not reach the next one in the order of their addresses.
+func (r *roster) unreachedBy(now time.Time, ping *clusterpb.Signal) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, address := range ping.GetSilent() {
-		if p := r.peers[address]; p != nil && p.listed != nil && now.Sub(p.heard) < r.pace.silentAfter() && ping.GetCluster() == r.name {
-			members = append(members, address)
-		}
+	if !ping.GetClient() || ping.GetCluster() != r.name {
+		return nil
 	}
-	return members
+	unwell := func(address string) bool {
+		p := r.peers[address]
+		return p == nil || p.listed == nil || now.Sub(p.heard) >= r.pace.silentAfter()
+	}
+	if ping.GetStranded() {
+		return slices.DeleteFunc(slices.Clone(ping.GetSilent()), unwell)
+	}
+	well := slices.DeleteFunc(slices.Sorted(maps.Keys(r.peers)), unwell)
+	if len(well) == 0 {
+		return nil
+	}
+	next, _ := slices.BinarySearch(well, r.address)
+	return []string{well[next%len(well)]}
 }
 
 // confirmSuspects returns those of the asker's suspects that are silent here too. It takes less silence than the asker needs to ask, so

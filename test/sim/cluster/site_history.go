@@ -247,13 +247,18 @@ func (s *site) unplugBriefly() {
 	}
 }
 
-// dialOut replaces a member by one that only dials out. A new client must reach its grains soon.
+// dialOut replaces a member by one that only dials out. A new client must reach its grains soon, and again after it was removed.
 func (s *site) dialOut() {
 	s.stop(s.anyMember())
 	hidden := s.start(role{cluster: production, dialsOut: true})
 	s.awaitMembers(repairLimit)
 	client := s.start(role{cluster: production, client: true})
 	s.requireService(2*time.Second, []*process{client})
+	s.partition([]int{hidden.Index})
+	s.outlast(3*timeout, hidden)
+	s.mend()
+	s.awaitMembers(2 * repairLimit)
+	s.requireService(timeout, []*process{client})
 	s.stop(client)
 	s.stop(hidden)
 	s.start(role{cluster: production})
