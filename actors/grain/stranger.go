@@ -63,6 +63,7 @@ func (l *lookup) warnOfStranger(member string, err error) {
 		return
 	}
 	if l.nameplate.isNew(member) {
-		l.hooks.Log.Warn("a peer has other cluster settings", zap.String("peer", member), zap.String("difference", escape.Text(err.Error())))
+		l.hooks.Log.Warn("a peer has other cluster settings", zap.String("peer", member),
+			zap.String("difference", escape.Text(err.Error())))
 	}
 }

@@ -134,7 +134,8 @@ func (s *site) crashAndReuse() {
 	time.Sleep(4 * timeout)
 	lines := s.takeWarnings()
 	for _, p := range s.members() {
-		own := slices.DeleteFunc(slices.Clone(lines), func(l string) bool { return !strings.Contains(l, fmt.Sprintf(" node=%d ", p.Index)) })
+		mark := fmt.Sprintf(" node=%d ", p.Index)
+		own := slices.DeleteFunc(slices.Clone(lines), func(l string) bool { return !strings.Contains(l, mark) })
 		if text := strings.Join(own, ""); len(own) > maxCrashLines || strings.Contains(text, "Quorum is not more") {
 			s.fail("warning", "a crash has cost host %d these lines:\n%s", p.Index, text)
 		}
@@ -279,7 +280,8 @@ func measureJobs(t *testing.T, count int) {
 			var m runtime.MemStats
 			runtime.GC()
 			runtime.ReadMemStats(&m)
-			fmt.Printf("after %d jobs: %d dials to jobs, %d warnings, %d KiB of heap\n", i, s.dialsTo("job"), len(s.takeWarnings()), m.HeapAlloc>>10)
+			fmt.Printf("after %d jobs: %d dials to jobs, %d warnings, %d KiB of heap\n",
+				i, s.dialsTo("job"), len(s.takeWarnings()), m.HeapAlloc>>10)
 		}
 	}
 }
