@@ -38,6 +38,10 @@ func wideRows() (list []bars.Row) {
 		if s.Rails == 8 && s.Window == 1 && s.SlowMbit == 0 {
 			bar = bars.AtLeast(0.85, raw, s).Aiming(0.97)
 		}
+		if s.Rails >= 8 && s.Window == 1 && s.SlowMbit == 0 {
+			call := map[cell.Load]string{cell.Put: "Put", cell.Get: "Get"}[s.Load]
+			bar = bar.InTable("wide", fmt.Sprintf("one `%s` at a time, %d links", call, s.Rails), "the plain program")
+		}
 		list = append(list, needsLinks(row(wideName(s), s, bars.Bandwidth, bar)))
 	}
 	for _, nics := range wideNICs {

@@ -20,6 +20,7 @@ func sections(program string, lines []Line, s settings) []section {
 		{program + " streams", s.caption() + "\n\n" + labelTable(lines, "streams")},
 		{program + " pieces", s.caption() + "\n\n" + labelTable(lines, "pieces")},
 		{program + " tls", s.caption() + "\n\n" + labelTable(lines, "tls")},
+		{program + " wide", s.caption() + "\n\n" + labelTable(lines, "wide")},
 	}
 }
 
