@@ -26,8 +26,8 @@ func newFastCarriers(carriers []*Path) fastCarriers {
 func (f fastCarriers) includes(price float64) bool { return price < f.leastPrice*clearGain }
 
 // sustainedRate averages a path's rate over the time for which it has recently had data in flight. The rate that steers small traffic rises
-// with one quick sample, which may be the burst of a shaper that has rested. A share by that rate would overrun the path, and let the others
-// rest in turn.
+// with one quick sample, which may be the burst of a shaper that has rested. A share by that rate would overrun the path, and let the
+// others rest in turn.
 type sustainedRate struct {
 	bytes      float64
 	busy, late float64 // seconds with data in flight, and those of them in which it has queued
