@@ -95,17 +95,22 @@ func driveSplit(s cell.Setup) (func() error, error) {
 	return func() error { return moveBlocks(s, conns) }, nil
 }
 
-// moveBlocks keeps a window of blocks open, for ever.
+// moveBlocks keeps a window of blocks open, for ever. With one at a time, it also times them.
 func moveBlocks(s cell.Setup, conns []splitConn) error {
 	counter := s.Tally.Counter(s.Spec.Size)
+	var began time.Time
 	for started := 0; ; started++ {
 		if started >= s.Spec.Window {
 			for _, c := range conns {
 				<-c.done
 			}
 			counter.Add(s.Spec.Size)
+			if s.Spec.Window == 1 {
+				s.Tally.Took(time.Since(began))
+			}
 		}
 		s.Tally.AwaitTurn()
+		began = time.Now()
 		for _, c := range conns {
 			c.start <- struct{}{}
 		}
