@@ -56,6 +56,8 @@ func (g *guard) wrap(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 		case r.Method == http.MethodPost && r.URL.Path == "/login":
 			g.cross.Handler(http.HandlerFunc(g.login)).ServeHTTP(w, r)
+		case r.URL.Path == readyPath:
+			next.ServeHTTP(w, r)
 		case r.Method == http.MethodGet && (r.URL.Path == "/page.css" || r.URL.Path == "/icon.svg"):
 			next.ServeHTTP(w, r) // nothing of the node is in them
 		default:

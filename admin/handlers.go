@@ -13,6 +13,8 @@ import (
 	"path"
 	"strings"
 	"time"
+
+	"railyard/internal/bridge/hostapi"
 )
 
 //go:embed page
@@ -44,6 +46,9 @@ func (s *Server) handler(scrape http.Handler) http.Handler {
 		mux.Handle("GET /log", s.cfg.LogLevel)
 		mux.Handle("PUT /log", s.cfg.LogLevel)
 	}
+	if node, ok := s.cfg.Drainer.(hostapi.Readiness); ok {
+		mux.Handle("GET "+readyPath, readiness(node))
+	}
 	var scripts []string
 	for _, p := range s.cfg.Panels {
 		if p.Script != nil {
@@ -56,6 +61,20 @@ func (s *Server) handler(scrape http.Handler) http.Handler {
 	}
 	mux.Handle("GET /panels.js", file("panels.js", []byte("export default ["+strings.Join(scripts, ", ")+"];\n")))
 	return newGuard(s.cfg.Token).wrap(mux)
+}
+
+const readyPath = "/ready"
+
+// readiness answers a probe. That needs no token.
+func readiness(node hostapi.Readiness) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Cache-Control", "no-store")
+		if reason := node.NotReady(); reason != "" {
+			http.Error(w, reason, http.StatusServiceUnavailable)
+			return
+		}
+		_, _ = io.WriteString(w, "ready\n") // the client may have hung up
+	}
 }
 
 // embedded gives the page's files by name.

@@ -46,15 +46,28 @@ func (p grainsFirst) Shutdown(graceful bool) error {
 }
 
 // Shutdown implements cluster.IdentityLookup. It returns when this member has handed over its grains.
-func (l *lookup) Shutdown() {
+func (l *lookup) Shutdown() { l.depart(nil) }
+
+// HandOver implements nodeapi.Leaver.
+func (l *lookup) HandOver(idleLimit <-chan time.Time) {
+	l.graceful.Store(true)
+	l.depart(idleLimit)
+}
+
+func (l *lookup) depart(idleLimit <-chan time.Time) {
 	if l.placement == nil {
 		return
 	}
+	root := l.cluster.ActorSystem.Root
 	if l.departing.Swap(true) {
-		<-l.departed
+		select {
+		case <-l.departed:
+		case <-idleLimit:
+			root.Send(l.placement, haste{})
+			<-l.departed
+		}
 		return
 	}
-	root := l.cluster.ActorSystem.Root
 	defer root.Send(l.placement, departure{})
 	defer close(l.departed)
 	stopped := make(chan struct{})
@@ -69,6 +82,8 @@ func (l *lookup) Shutdown() {
 			if !l.graceful.Load() {
 				root.Send(l.placement, haste{})
 			}
+		case <-idleLimit:
+			root.Send(l.placement, haste{})
 		case <-late:
 			l.hooks.Log.Warn("grains are still running as this member leaves, and may start elsewhere", zap.Duration("waited", leaveLimit))
 			return

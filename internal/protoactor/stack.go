@@ -69,3 +69,8 @@ func originOf(pc uintptr) origin {
 	origins.Store(&next)
 	return o
 }
+
+// RunsGrain reports whether a function on the stack is the middleware that the cluster puts before each grain's Receive.
+func RunsGrain(function string) bool {
+	return strings.Contains(function, ".withClusterReceiveMiddleware.") // inlining can give it the prefix of any caller
+}

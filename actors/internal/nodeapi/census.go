@@ -117,3 +117,13 @@ func (c *Census) Grains() (list []snapshot.GrainKind) {
 	slices.SortFunc(list, func(a, b snapshot.GrainKind) int { return cmp.Compare(a.Kind, b.Kind) })
 	return list
 }
+
+// Running returns the number of this member's grains.
+func (c *Census) Running() (sum int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, k := range c.kinds {
+		sum += k.Running.Load()
+	}
+	return sum
+}

@@ -23,6 +23,7 @@ const (
 type Views struct {
 	stream  eventstream.EventStream
 	nearest atomic.Int32
+	used    atomic.Bool
 	last    atomic.Pointer[proto.Message]
 	started atomic.Pointer[func()]
 }
@@ -34,7 +35,13 @@ func (v *Views) Subscribe(f func(topology proto.Message)) (cancel func()) {
 }
 
 // OnStart has the next Attach call f.
-func (v *Views) OnStart(f func()) { v.started.Store(&f) }
+func (v *Views) OnStart(f func()) {
+	v.used.Store(true)
+	v.started.Store(&f)
+}
+
+// InUse reports whether a cluster has been configured for the node.
+func (v *Views) InUse() bool { return v.used.Load() }
 
 // Attach announces a source, once the cluster has started its remote. Views from more distant sources are ignored from then on.
 func (v *Views) Attach(source Source) {

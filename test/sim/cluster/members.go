@@ -22,6 +22,7 @@ import (
 type member struct {
 	*actorstest.Node
 	cluster  *cluster.Cluster
+	joined   bool            // its cluster is from membership.Join
 	life     context.Context // of its callers
 	quit     context.CancelFunc
 	requests sync.WaitGroup // calls that cannot be canceled
@@ -44,7 +45,8 @@ func (w *world) seeds() discovery.Finder {
 func (w *world) join(n *actorstest.Node) {
 	m := &member{Node: n}
 	m.life, m.quit = context.WithCancel(context.Background())
-	provider, err := membership.New(n.Node, membership.Config{Seeds: w.seeds(), Quorum: w.quorum()})
+	cfg := membership.Config{Seeds: w.seeds(), Quorum: w.quorum()}
+	provider, err := membership.New(n.Node, cfg)
 	if err != nil {
 		w.fail("join", "%v", err)
 	}
@@ -63,14 +65,27 @@ func (w *world) join(n *actorstest.Node) {
 		}
 	})
 	counters := actor.PropsFromProducer(func() actor.Actor { return w.produce(m) })
-	m.cluster = cluster.New(n.System, cluster.Configure("sim", provider, lookup, actors.ClusterRemote(n.Node),
-		cluster.WithKinds(cluster.NewKind(kind, counters), cluster.NewKind(busyKind, actor.PropsFromProducer(w.produceBusy)))))
-	if !w.measuring {
-		m.cluster.Config.GossipInterval = 2 * time.Second // protoactor's gossip decides nothing here, and is slow
+	options := []cluster.ConfigOption{
+		cluster.WithKinds(cluster.NewKind(kind, counters), cluster.NewKind(busyKind, actor.PropsFromProducer(w.produceBusy))),
 	}
-	w.mu.Lock()
-	w.members[n.Index] = m
-	w.mu.Unlock()
+	if !w.measuring { // protoactor's gossip decides nothing here, and is slow
+		options = append(options, func(c *cluster.Config) { c.GossipInterval = 2 * time.Second })
+	}
+	m.joined = n.Index%2 == 1 && n.Index < w.size && w.registry == nil && !w.disthash && !w.together
+	if m.joined {
+		_, err = membership.Join(n.Node, "sim", cfg, append(options, func(c *cluster.Config) {
+			produce := c.ClusterContextProducer
+			c.ClusterContextProducer = func(started *cluster.Cluster) cluster.Context { // subscribers need it before Join returns
+				w.enlist(m, started)
+				return produce(started)
+			}
+		})...)
+		if err != nil {
+			w.fail("join", "%v", err)
+		}
+		return
+	}
+	w.enlist(m, cluster.New(n.System, cluster.Configure("sim", provider, lookup, actors.ClusterRemote(n.Node), options...)))
 	switch {
 	case n.Index >= w.size:
 		m.cluster.StartClient()
@@ -79,6 +94,13 @@ func (w *world) join(n *actorstest.Node) {
 	default:
 		m.cluster.StartMember()
 	}
+}
+
+func (w *world) enlist(m *member, c *cluster.Cluster) {
+	m.cluster = c
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.members[m.Index] = m
 }
 
 // react is the rest of a subscriber to topologies. It is slow, calls grains, or hangs.

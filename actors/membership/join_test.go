@@ -1,0 +1,308 @@
+package membership_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/asynkron/protoactor-go/cluster"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest/observer"
+
+	"railyard/actors"
+	"railyard/actors/actorstest"
+	"railyard/actors/grain"
+	"railyard/actors/membership"
+	"railyard/discovery"
+	"railyard/internal/support/bubble"
+	"railyard/rma"
+)
+
+const leaver, client = 2, 3
+
+var joinConfig = membership.Config{Seeds: discovery.Static("node0-rail0:7400", "node1-rail0:7400"), Quorum: 2}
+
+// service has three members and a client, all from Join.
+type service struct {
+	*actorstest.Cluster
+	t        *testing.T
+	clusters [4]*cluster.Cluster
+	logs     [4]*observer.ObservedLogs
+	stuckFor time.Duration
+	stopped  chan error // the result of a grain's Shutdown
+
+	mu       sync.Mutex
+	running  map[string]int
+	overlaps int
+	cleanUps int
+}
+
+func withService(t *testing.T, test func(*service)) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // as in onSite
+	bubble.Test(t, func(t *testing.T) {
+		s := &service{t: t, running: make(map[string]int), stopped: make(chan error, 1)}
+		s.Cluster = actorstest.New(t, 4, actorstest.Links(time.Millisecond, 0), actorstest.Configure(s.configure))
+		time.Sleep(time.Second)
+		test(s)
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		require.Zero(t, s.overlaps)
+	})
+}
+
+func (s *service) configure(i int, cfg *actors.Config) {
+	core, logs := observer.New(zap.WarnLevel)
+	cfg.Logger = zap.New(core)
+	s.logs[i] = logs
+	cfg.Setup = func(n *actors.Node) (err error) {
+		var options []cluster.ConfigOption
+		if i != client {
+			options = append(options, cluster.WithKinds(cluster.NewKind("cart", actor.PropsFromProducer(s.produce))))
+		}
+		s.clusters[i], err = membership.Join(n, "shop", joinConfig, options...)
+		return err
+	}
+}
+
+func (s *service) count(identity string, change int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.running[identity] += change
+	if s.running[identity] > 1 {
+		s.overlaps++
+	}
+	if change < 0 {
+		s.cleanUps++
+	}
+}
+
+func (s *service) produce() actor.Actor {
+	var identity string
+	return actor.ReceiveFunc(func(c actor.Context) {
+		switch m := c.Message().(type) {
+		case *cluster.ClusterInit:
+			identity = m.Identity.GetIdentity()
+			s.count(identity, 1)
+		case *actor.Stopping:
+			time.Sleep(50 * time.Millisecond)
+			s.count(identity, -1)
+		case []byte:
+			s.serve(c, string(m))
+		}
+	})
+}
+
+func (s *service) serve(c actor.Context, request string) {
+	switch request {
+	case "busy":
+		actors.Await(c, func(ctx context.Context) (struct{}, error) {
+			<-ctx.Done()
+			return struct{}{}, nil
+		}, func(struct{}, error) {})
+	case "stuck":
+		c.Respond([]byte{})
+		time.Sleep(s.stuckFor)
+		return
+	case "fail":
+		c.Respond(errors.New("no funds"))
+		return
+	case "ignore":
+		return
+	case "shutdown":
+		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+		s.stopped <- actors.NodeOf(c).Shutdown(ctx)
+		cancel()
+	}
+	c.Respond([]byte{})
+}
+
+func (s *service) ask(from int, identity, request string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
+	defer cancel()
+	_, err := grain.Ask[[]byte](ctx, s.Node(from).Node, s.clusters[from], identity, "cart", []byte(request))
+	return err
+}
+
+// grainsOf starts grains on a member.
+func (s *service) grainsOf(member, count int) (identities []string) {
+	for i := 0; len(identities) < count; i++ {
+		identity := fmt.Sprint(i*7919, "-cart")
+		if s.clusters[0].Get(identity, "cart").GetAddress() == s.Node(member).Address() {
+			identities = append(identities, identity)
+		}
+	}
+	return identities
+}
+
+// load calls the grains from a member and from the client, in both ways, until its result is called.
+func (s *service) load(identities []string) (end func()) {
+	var over atomic.Bool
+	var callers sync.WaitGroup
+	for _, identity := range identities {
+		for _, from := range []int{0, client} {
+			callers.Go(func() {
+				for ; !over.Load(); time.Sleep(23 * time.Millisecond) {
+					assert.NoError(s.t, s.ask(from, identity, "read"))
+					_, err := s.clusters[from].Request(identity, "cart", []byte("read"))
+					assert.NoError(s.t, err)
+				}
+			})
+		}
+	}
+	return func() {
+		over.Store(true)
+		callers.Wait()
+	}
+}
+
+func (s *service) shutdown(node int, limit time.Duration) (time.Duration, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	began := time.Now()
+	err := s.Node(node).Shutdown(ctx)
+	return time.Since(began), err
+}
+
+func (s *service) requireGoodbye() {
+	s.t.Helper()
+	time.Sleep(15 * time.Second)
+	status := s.Node(0).Snapshot().Cluster
+	require.EqualValues(s.t, 1, status.Left)
+	require.Zero(s.t, status.Failed)
+}
+
+func TestShutdownIsTheWholeStopOfAJoinedMember(t *testing.T) {
+	for _, limit := range []time.Duration{time.Second, 5 * time.Second, 30 * time.Second} {
+		for _, request := range []string{"read", "busy", "stuck"} {
+			t.Run(fmt.Sprint(limit, "/", request), func(t *testing.T) {
+				withService(t, func(s *service) {
+					s.stuckFor = min(limit+3*time.Second, 18*time.Second)
+					identities := s.grainsOf(leaver, 3)
+					end := s.load(identities[1:])
+					defer end()
+					require.NoError(s.t, s.ask(0, identities[0], request))
+					took, err := s.shutdown(leaver, limit)
+					require.LessOrEqual(s.t, took, limit)
+					if request == "stuck" && s.stuckFor > limit {
+						require.ErrorContains(s.t, err, "grains that have not stopped: 1")
+						require.NoError(s.t, s.ask(0, identities[0], "read"), "it starts again after the member's removal")
+						return
+					}
+					require.NoError(s.t, err)
+					require.Zero(s.t, s.Node(leaver).Snapshot().Grains[0].Running)
+					require.NoError(s.t, s.ask(0, identities[0], "read"))
+					end()
+					s.requireGoodbye()
+				})
+			})
+		}
+	}
+}
+
+func TestARollingRestartNeedsOnlyAQuorumAtTheNewMember(t *testing.T) {
+	withService(t, func(s *service) {
+		end := s.load(append(s.grainsOf(1, 2), s.grainsOf(2, 2)...))
+		for _, member := range []int{1, 2, 1} {
+			_, err := s.shutdown(member, 30*time.Second)
+			require.NoError(s.t, err)
+			s.Restart(member)
+			for !s.Node(member).Snapshot().Cluster.HasQuorum {
+				time.Sleep(time.Millisecond)
+			}
+		}
+		end()
+		_, err := s.shutdown(client, time.Second)
+		require.NoError(s.t, err)
+		for _, logs := range s.logs {
+			require.Empty(s.t, logs.All())
+		}
+	})
+}
+
+func TestAGrainCanStopItsMember(t *testing.T) {
+	withService(t, func(s *service) {
+		identities := s.grainsOf(leaver, 3)
+		end := s.load(identities[1:])
+		require.NoError(s.t, s.ask(0, identities[0], "shutdown"))
+		require.NoError(s.t, <-s.stopped)
+		<-s.Node(leaver).Done()
+		require.NoError(s.t, s.ask(0, identities[0], "read"))
+		end()
+		s.requireGoodbye()
+	})
+}
+
+func TestBothShutdownsWorkInAnyOrder(t *testing.T) {
+	for _, delay := range []time.Duration{-5 * time.Second, -time.Millisecond, 0, 10 * time.Millisecond, 5 * time.Second} {
+		t.Run(fmt.Sprint(delay), func(t *testing.T) {
+			withService(t, func(s *service) {
+				s.grainsOf(leaver, 1)
+				var own sync.WaitGroup
+				own.Go(func() {
+					time.Sleep(delay)
+					s.clusters[leaver].Shutdown(true)
+				})
+				time.Sleep(-delay)
+				_, err := s.shutdown(leaver, 30*time.Second)
+				require.NoError(s.t, err)
+				own.Wait()
+				s.requireGoodbye()
+			})
+		})
+	}
+}
+
+func TestAMemberThatIsAssembledByHandWarnsOfAMissingLeave(t *testing.T) {
+	onSite(t, func(i int, s *settings) { s.client = i == 2 }, func(s *site) {
+		const warning = "stops without leaving"
+		require.NoError(s.t, s.Node(2).Shutdown(s.t.Context()))
+		require.NoError(s.t, s.Node(1).Shutdown(s.t.Context()))
+		require.NoError(s.t, s.stop(0))
+		s.loggedOnce(1, warning)
+		require.Zero(s.t, s.logs[0].FilterMessageSnippet(warning).Len()+s.logs[2].FilterMessageSnippet(warning).Len())
+	})
+}
+
+func TestAMistakeInJoinIsAnError(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		nodes := actorstest.New(t, 3)
+		join := func(node *actors.Node, name string, cfg membership.Config, options ...cluster.ConfigOption) error {
+			_, err := membership.Join(node, name, cfg, options...)
+			return err
+		}
+		n := nodes.Node(0).Node
+		for _, err := range []error{
+			join(nil, "shop", joinConfig),
+			join(n, "", joinConfig),
+			join(n, "shop", membership.Config{}),
+			join(n, "shop", joinConfig, nil),
+			join(n, "shop", joinConfig, cluster.WithKinds(nil)),
+			join(n, "shop", joinConfig, cluster.WithKinds(&cluster.Kind{Kind: "cart"})),
+			join(n, "shop", joinConfig, cluster.WithRequestTimeout(0)),
+			join(n, "shop", joinConfig, func(c *cluster.Config) { c.IdentityLookup = nil }),
+		} {
+			require.ErrorIs(t, err, membership.ErrConfig)
+		}
+		require.NoError(t, join(n, "shop", joinConfig), "the mistakes have left nothing behind")
+		require.ErrorIs(t, join(n, "shop", joinConfig), membership.ErrConfig)
+
+		require.NoError(t, nodes.Node(1).Shutdown(t.Context()))
+		require.ErrorIs(t, join(nodes.Node(1).Node, "shop", joinConfig), rma.ErrShutdown)
+
+		idle := actor.PropsFromFunc(func(actor.Context) {})
+		_, err := nodes.Node(2).System.Root.SpawnNamed(idle, "partition-activator")
+		require.NoError(t, err)
+		err = join(nodes.Node(2).Node, "shop", joinConfig, cluster.WithKinds(cluster.NewKind("cart", idle)))
+		require.True(t, errors.Is(err, actor.ErrNameExists) && strings.Contains(err.Error(), "partition-activator"), err)
+		require.NoError(t, nodes.Node(2).Shutdown(t.Context()))
+	})
+}
