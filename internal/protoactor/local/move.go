@@ -216,7 +216,7 @@ func (m *Move) noteFollowUp(to *actor.PID) {
 
 // beforeHandler precedes each handler and continuation.
 func (m *Move) beforeHandler() {
-	if m != nil && m.indirect {
+	if m != nil && m.followUp.Load() {
 		m.followUp.Store(false)
 	}
 }
@@ -232,7 +232,7 @@ func (m *Move) afterHandler(message any, request Request, open bool) {
 	if m == nil || !isCall(message) {
 		return
 	}
-	m.afterCall = m.indirect && m.followUp.Load()
+	m.afterCall = m.followUp.Load()
 	if open {
 		m.noteUnanswered(message, request)
 	}
