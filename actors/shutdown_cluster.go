@@ -67,7 +67,7 @@ func (n *Node) warnOfMissingLeave() {
 // adminNode is a node as its admin server sees it.
 type adminNode struct{ *Node }
 
-// NotReady implements hostapi.Readiness.
+// NotReady implements problems.Readiness.
 func (n adminNode) NotReady() string {
 	switch status := n.hooks.Status(); {
 	case n.hooks.Stop.Begun():

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"railyard/internal/bridge/hostapi"
+	"railyard/internal/problems"
 )
 
 //go:embed page
@@ -46,7 +46,7 @@ func (s *Server) handler(scrape http.Handler) http.Handler {
 		mux.Handle("GET /log", s.cfg.LogLevel)
 		mux.Handle("PUT /log", s.cfg.LogLevel)
 	}
-	if node, ok := s.cfg.Drainer.(hostapi.Readiness); ok {
+	if node, ok := s.cfg.Drainer.(problems.Readiness); ok {
 		mux.Handle("GET "+readyPath, readiness(node))
 	}
 	var scripts []string
@@ -66,7 +66,7 @@ func (s *Server) handler(scrape http.Handler) http.Handler {
 const readyPath = "/ready"
 
 // readiness answers a probe. That needs no token.
-func readiness(node hostapi.Readiness) http.HandlerFunc {
+func readiness(node problems.Readiness) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
 		if reason := node.NotReady(); reason != "" {

@@ -135,7 +135,7 @@ type Signal struct {
 	// The addresses of the members that are silent at the asker. An answer repeats those that are silent at the answerer too.
 	Silent        []string `protobuf:"bytes,13,rep,name=silent,proto3" json:"silent,omitempty"`
 	Records       uint32   `protobuf:"varint,14,opt,name=records,proto3" json:"records,omitempty"`   // in an answer: how many a state exchange with the answerer would yield
-	Stranded      bool     `protobuf:"varint,15,opt,name=stranded,proto3" json:"stranded,omitempty"` // too few members answer the sender in time for a quorum, so the signal counts as silence
+	Stranded      bool     `protobuf:"varint,15,opt,name=stranded,proto3" json:"stranded,omitempty"` // it counts as silence: the sender is a client or too few answer it, or this is passed on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

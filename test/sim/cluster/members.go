@@ -76,7 +76,9 @@ func (w *world) join(n *actorstest.Node) {
 		_, err = membership.Join(n.Node, "sim", cfg, append(options, func(c *cluster.Config) {
 			produce := c.ClusterContextProducer
 			c.ClusterContextProducer = func(started *cluster.Cluster) cluster.Context { // subscribers need it before Join returns
-				w.enlist(m, started)
+				if m.cluster == nil { // later calls are for copies
+					w.enlist(m, started)
+				}
 				return produce(started)
 			}
 		})...)

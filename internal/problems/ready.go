@@ -1,4 +1,4 @@
-package hostapi
+package problems
 
 // Readiness is implemented by the admin.Drainer of a node, whose admin server then answers probes.
 type Readiness interface {
