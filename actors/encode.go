@@ -40,5 +40,7 @@ func (n *Node) Decode(encoded []byte) (any, error) {
 	if size < 0 {
 		return nil, fmt.Errorf("%d bytes without the name of a type: %w", len(encoded), ErrBadPayload)
 	}
-	return n.codec.Decode(name, encoded[size:], false)
+	message, err := n.codec.Decode(name, encoded[size:], false)
+	n.warnOfUnknownJSON(nil, message, nil)
+	return message, err
 }

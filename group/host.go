@@ -241,7 +241,7 @@ func (h *host) accept(c actor.Context, key replicaKey, r request, tail []byte) (
 			return err
 		}
 	}
-	if o.replica, err = h.store.open(key, c.Self().Id, r, tail[r.MessageSize:]); err != nil {
+	if o.replica, err = h.store.open(key, c.Self().Id, c.Sender().Address, r, tail[r.MessageSize:]); err != nil {
 		return err
 	}
 	h.next = o

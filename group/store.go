@@ -73,7 +73,7 @@ func (s *Store) find(key replicaKey) *replica {
 }
 
 // open adds a holder to a node's copy of a version, and begins to fill it if it is new.
-func (s *Store) open(key replicaKey, host string, offer request, inline []byte) (*replica, error) {
+func (s *Store) open(key replicaKey, host, owner string, offer request, inline []byte) (*replica, error) {
 	offsets, size, err := layout(offer.Sizes)
 	if err != nil || offer.Origin == nil && len(inline) != size {
 		return nil, actors.ErrBadPayload
@@ -82,7 +82,7 @@ func (s *Store) open(key replicaKey, host string, offer request, inline []byte) 
 	defer s.mu.Unlock()
 	r := s.replicas[key]
 	if r == nil || context.Cause(r.ctx) != nil {
-		r = &replica{store: s, key: key, host: host, offer: offer, offsets: offsets, size: size, source: offer.Source,
+		r = &replica{store: s, key: key, host: host, owner: owner, offer: offer, offsets: offsets, size: size, source: offer.Source,
 			advanced: make(chan struct{}), pulling: make(chan struct{}, 1)}
 		r.ctx, r.cancel = context.WithCancelCause(context.Background())
 		s.replicas[key] = r
@@ -105,6 +105,7 @@ type replica struct {
 	store   *Store
 	key     replicaKey
 	host    string // the id of the one that has opened it
+	owner   string // the address of the group's owner
 	offer   request
 	offsets []int
 	size    int
@@ -140,12 +141,33 @@ func (r *replica) fill() {
 		err = fmt.Errorf("%w%.0w", err, rma.ErrLimit)
 	}
 	if err != nil {
-		r.cancel(fmt.Errorf("no room for %d bytes in the store's pool: %w", r.size, err))
+		r.cancel(fmt.Errorf("no room for %d bytes in the store's pool: %w%s", r.size, err, r.store.explainFull(r.key)))
 		return
 	}
 	r.memory, r.ref = buffer.Bytes(), buffer.Ref()
 	r.fetch()
 	context.AfterFunc(r.ctx, func() { releaseAfterReads(r.key.node, buffer, r.addReader(nil), r.key.version) })
+}
+
+// explainFull names the owners of the other groups that hold memory of a node's pool, or returns "". Their copies are not evicted, because
+// an owner that has crashed looks like one behind a firewall that rejects.
+func (s *Store) explainFull(wanted replicaKey) string {
+	const maxNamed = 4
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var owners []string
+	for key, r := range s.replicas {
+		if key.node == wanted.node && key.group != wanted.group && r.offer.Origin != nil && r.holders > 0 {
+			owners = append(owners, r.owner)
+		}
+	}
+	if len(owners) == 0 {
+		return ""
+	}
+	slices.Sort(owners)
+	owners = slices.Compact(owners)
+	return fmt.Sprintf("; groups of %q also use the pool: if such an owner has crashed, its memory is free after this node's OutageLimit, "+
+		"or at once with Config.EndOnRefusal; or raise the limit by one version", owners[:min(len(owners), maxNamed)])
 }
 
 // evictAbandoned ends a node's incomplete copies whose owners have fallen silent. An owner that was only cut off offers its version again.
