@@ -96,6 +96,15 @@ groups:
         annotations:
           summary: "calls from {{ $labels.instance }} to {{ $labels.peer }} average {{ $value | humanizeDuration }} in the part {{ $labels.part }}"
           what_to_do: "For credit or target, look at the peer's backlogs. For network, look at the rails."
+      - alert: RailyardCallsFail
+        expr: >-
+          sum without (outcome) (increase(railyard_call_outcomes_total{outcome=~"not_run|unknown"}[5m]) > 10)
+          / sum without (outcome) (increase(railyard_call_outcomes_total[5m])) > 0.1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the calls from {{ $labels.instance }} to {{ or $labels.kind \"actors\" }} get no answer"
+          what_to_do: "railyard top shows whether they have run. Look for a lost quorum or peer, an overloaded actor, or a short deadline."
       - alert: RailyardNoQuorum
         expr: railyard_cluster_has_quorum == 0 unless railyard_cluster_left == 1
         for: 1m

@@ -12,6 +12,10 @@ var (
 	grainsRunning    = describe("railyard_grains", "Grains that run on this member.", "kind")
 	grainActivations = describe("railyard_grain_activations_total", "Grains that have started on this member.", "kind")
 	grainFailures    = describe("railyard_grain_failed_starts_total", "Attempts to start a grain on this member that have failed.", "kind")
+
+	callOutcomes = describe("railyard_call_outcomes_total",
+		"Calls that this node has made, by outcome: answered, error, not_run or unknown. The kind is a grain's, or empty.",
+		"kind", "outcome")
 )
 
 func (s scrape) cluster(c *snapshot.Cluster) {
@@ -39,5 +43,18 @@ func (s scrape) grains(kinds []snapshot.GrainKind) {
 		s.gauge(grainsRunning, float64(sum.Running), kind)
 		s.counter(grainActivations, sum.Activations, kind)
 		s.counter(grainFailures, sum.FailedStarts, kind)
+	}
+}
+
+func (s scrape) outcomes(kinds []snapshot.Outcomes) {
+	sums := make(map[[2]string]uint64) // two kinds may have the same label
+	for _, k := range kinds {
+		counts := map[string]uint64{"answered": k.Answered, "error": k.Errors, "not_run": k.NotRun, "unknown": k.Unknown}
+		for outcome, calls := range counts {
+			sums[[2]string{label(k.Kind), outcome}] += calls
+		}
+	}
+	for labels, calls := range sums {
+		s.counter(callOutcomes, calls, labels[0], labels[1])
 	}
 }

@@ -67,6 +67,7 @@ var described = []*prometheus.Desc{buildInfo, startTime, messages, copies, total
 	rdmaRegistrations, rdmaPinned, rdmaFailures, rdmaPayload, rdmaCopied, rdmaKeysRefused,
 	certificateExpiry, certificateStatus, certificateReload,
 	clusterMembers, clusterQuorum, clusterLeft, clusterLosses, clusterRemoved, grainsRunning, grainActivations, grainFailures,
+	callOutcomes,
 	endpoints, rails, window, windowUsed, windowFull, open, independent, peerUp, nicDrained,
 	railUp, railBytes, railInFlight, railTrip, railRate, railWeight, railLoss, railDegraded, railLost}
 
@@ -144,6 +145,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	s.tls(n.TLS)
 	s.cluster(&n.Cluster)
 	s.grains(n.Grains)
+	s.outcomes(n.Outcomes)
 	s.gauge(endpoints, float64(len(n.Endpoints)))
 	s.peers(&n)
 	s.nics(n.NICs)

@@ -40,6 +40,7 @@ func sample() snapshot.Node {
 		{Kind: "<b>\"\n\x1b\xff", Running: 1, Activations: 2, FailedStarts: 3},
 		{Kind: "<b>\"\n\x1b\xfe", Running: 10, Activations: 20, FailedStarts: 30},
 	}
+	n.Outcomes = []snapshot.Outcomes{{Kind: "\xff", Errors: 2, Unknown: 1}, {Kind: "\xfe", Errors: 20}}
 	n.NICs = []snapshot.NIC{{Name: "eth0", Address: "v4"}, {Name: "eth0", Address: "v6"}}
 	return n
 }
@@ -64,6 +65,8 @@ func TestANodeAsMetrics(t *testing.T) {
 	assert.InDelta(t, 11, get("railyard_grains", kind), 0)
 	assert.InDelta(t, 22, get("railyard_grain_activations_total", kind), 0)
 	assert.InDelta(t, 33, get("railyard_grain_failed_starts_total", kind), 0)
+	assert.InDelta(t, 22, get("railyard_call_outcomes_total", "error"), 0)
+	assert.InDelta(t, 1, get("railyard_call_outcomes_total", "unknown"), 0)
 	assert.InDelta(t, 5, get("railyard_message_copy_bytes_total", ""), 0)
 	assert.InDelta(t, 7, get("railyard_messages_total", "out"), 0)
 	assert.InDelta(t, 9, get("railyard_bytes_total", "in"), 0)

@@ -40,6 +40,9 @@ type Node struct {
 	Members []Member    `json:"members,omitempty"`
 	Grains  []GrainKind `json:"grains,omitempty"`
 
+	// Outcomes counts the calls that this node has made: first those to PIDs, then those to each kind of grain.
+	Outcomes []Outcomes `json:"outcomes,omitempty"`
+
 	// Events and Failovers are the most recent ones, oldest first. [Log.Fill] sets them.
 	Events    []Event    `json:"events"`
 	Failovers []Failover `json:"failovers"`

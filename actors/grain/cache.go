@@ -9,6 +9,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
 
+	"railyard/actors/internal/nodeapi"
 	"railyard/internal/protoactor"
 )
 
@@ -17,6 +18,7 @@ import (
 // caches has a PidCache for each number of dots in a kind. A cache joins identity and kind with a dot, so a single one would have one key
 // for ("a.b", "c") and ("a", "b.c"). Kinds without a dot use the cluster's own. It is safe for concurrent use.
 type caches struct {
+	hooks    *nodeapi.Hooks
 	template cluster.Cluster
 	eager    cluster.IdentityLookup
 	plain    *cache

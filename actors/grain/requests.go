@@ -1,6 +1,8 @@
 package grain
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"strconv"
 	"time"
@@ -8,6 +10,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
 
+	"railyard/actors/internal/nodeapi"
 	"railyard/internal/protoactor"
 	"railyard/internal/protoactor/local"
 )
@@ -37,7 +40,20 @@ func newRequests[F protoactor.Future](s *caches, future requestFunc[F], newFutur
 
 // Request implements cluster.Context.
 func (r requests[F]) Request(identity, kind string, message any, options ...cluster.GrainCallOption) (any, error) {
-	return r.caches.of(kind).requests().Request(identity, kind, message, append(slices.Clip(options), r.retry)...)
+	reply, err := r.caches.of(kind).requests().Request(identity, kind, message, append(slices.Clip(options), r.retry)...)
+	r.caches.hooks.Outcomes.CountGrain(kind, r.outcomeOf(reply, err))
+	return reply, err
+}
+
+// outcomeOf classifies the result of the cluster's Request. A grain's error is a reply there, and a timeout does not say what has run.
+func (r requests[F]) outcomeOf(reply any, err error) nodeapi.Outcome {
+	if _, failed := reply.(error); failed && err == nil {
+		return nodeapi.AnsweredWithError
+	}
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, actor.ErrTimeout) {
+		return nodeapi.Unknown
+	}
+	return r.caches.hooks.OutcomeOf(err)
 }
 
 // RequestFuture implements cluster.Context.

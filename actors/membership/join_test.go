@@ -25,6 +25,7 @@ import (
 	"railyard/discovery"
 	"railyard/internal/support/bubble"
 	"railyard/rma"
+	"railyard/snapshot"
 )
 
 const leaver, client = 2, 3
@@ -114,6 +115,9 @@ func (s *service) serve(c actor.Context, request string) {
 		return
 	case "fail":
 		c.Respond(errors.New("no funds"))
+		return
+	case "fail as generated code does":
+		c.Respond(cluster.NewGrainErrorResponse(cluster.ErrorReason_ABORTED, "no funds"))
 		return
 	case "ignore":
 		return
@@ -304,5 +308,31 @@ func TestAMistakeInJoinIsAnError(t *testing.T) {
 		err = join(nodes.Node(2).Node, "shop", joinConfig, cluster.WithKinds(cluster.NewKind("cart", idle)))
 		require.True(t, errors.Is(err, actor.ErrNameExists) && strings.Contains(err.Error(), "partition-activator"), err)
 		require.NoError(t, nodes.Node(2).Shutdown(t.Context()))
+	})
+}
+
+func TestEachCallToAGrainCountsOnceByItsOutcome(t *testing.T) {
+	withService(t, func(s *service) {
+		identity, n, c := s.grainsOf(leaver, 1)[0], s.Node(client), s.clusters[client]
+		for _, request := range []string{"read", "fail", "fail", "fail", "ignore"} {
+			_ = s.ask(client, identity, request) // only the count matters
+		}
+		for _, request := range []string{"read", "fail as generated code does", "ignore"} {
+			_, _ = c.Request(identity, "cart", []byte(request))
+		}
+		_, err := s.shutdown(leaver, 30*time.Second)
+		require.NoError(s.t, err)
+		require.NoError(s.t, s.ask(client, identity, "read"))
+		require.Equal(s.t, []snapshot.Outcomes{{Kind: "cart", Answered: 3, Errors: 4, Unknown: 2}}, n.Snapshot().Outcomes)
+
+		_, err = n.Ask(s.t.Context(), s.Node(0).PID("missing"), []byte{})
+		require.Error(s.t, err)
+		for i := range 100 {
+			_, err = grain.Ask[[]byte](s.t.Context(), n.Node, c, identity, fmt.Sprint("kind", i), []byte{})
+			require.Error(s.t, err)
+		}
+		counts := n.Snapshot().Outcomes
+		require.Len(s.t, counts, 66)
+		require.Equal(s.t, []snapshot.Outcomes{{NotRun: 1}, {Kind: "(other)", NotRun: 37}}, counts[:2])
 	})
 }

@@ -1,5 +1,7 @@
 // What the page knows: the newest snapshot, rates from the difference to the one before, and a short history for the chart.
 
+import {outcomeRates} from '/outcomes.js';
+
 const kept = 241; // samples: two minutes
 const pause = 3; // seconds without a sample: nobody looked
 const maxKeys = 4096; // rails whose history is kept
@@ -56,6 +58,7 @@ export class Model {
       sent: diff(t.messages_sent, b.messages_sent), received: diff(t.messages_received, b.messages_received),
       operations: diff(t.operations_completed, b.operations_completed),
       calls: diff(samples(node.calls?.times), samples(before.calls?.times)),
+      outcomes: outcomeRates(before, node, diff),
       puts: since('put_times'), gets: since('get_times'), messages: since('message_times'),
     };
   }

@@ -11,6 +11,7 @@ import {Picture} from '/picture.js';
 import {NICs} from '/nics.js';
 import {Actors, drawState} from '/actors.js';
 import {Cluster} from '/cluster.js';
+import {Outcomes} from '/outcomes.js';
 import {Peers} from '/peers.js';
 import {Chart} from '/chart.js';
 import {Table, say, stateCell, detailCell} from '/table.js';
@@ -33,6 +34,7 @@ let shown = [];
 const named = address => model.node.endpoints.find(e => e.peer === address)?.name ?? address;
 const actors = new Actors(named);
 const cluster = new Cluster();
+const outcomes = new Outcomes();
 const peers = new Peers();
 
 // colorOf are events in the color of the state that they lead to.
@@ -167,6 +169,7 @@ function drawFirst() {
 function drawRest() {
   drawChart();
   cluster.draw(model.node);
+  outcomes.draw(model.node, model.rates);
   tables.rails.draw(shown.flatMap(e => e.rails.map(r => ({...r, endpoint: e}))), r => r.endpoint.peer + '|' + r.rail, 'No rails yet.');
   nics.draw(model.node.nics ?? []);
   peers.draw(model.node.endpoints);

@@ -35,6 +35,10 @@ func (t *tab) followsAMember(p *program) error {
 	if err := errors.Join(t.await("two members are up", twoUp), t.await("grains are counted", grains), p.proceed()); err != nil {
 		return err
 	}
+	const calls = "probe.rows('#outcomes').some(([kind, answered]) => kind === 'cart<img src=x>' && /\\([1-9]/.test(answered))"
+	if err := t.await("calls are counted", calls); err != nil {
+		return err
+	}
 	third, err := p.line()
 	if err != nil {
 		return err

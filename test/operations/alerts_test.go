@@ -3,6 +3,7 @@
 package operations
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -14,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
 	"github.com/stretchr/testify/require"
 
@@ -121,6 +123,23 @@ var scenarios = []scenario{
 		serve(p.t, p.Node(1), "service", 2*time.Second)
 		for range 180 {
 			require.NoError(p.t, callers["call"](p.Node(0), p.Node(1).PID("service"), []byte{1}, time.Minute))
+		}
+	}},
+	{name: "calls fail", fired: "CallsFail", ongoing: "CallsFail", play: func(p *pair) {
+		for range 240 {
+			require.Error(p.t, callers["call"](p.Node(0), p.Node(1).PID("missing"), []byte{1}, time.Minute))
+			time.Sleep(time.Second)
+		}
+	}},
+	{name: "an actor answers with errors", play: func(p *pair) {
+		refuser := p.Node(1).System.Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
+			if c.Sender() != nil {
+				c.Respond(errors.New("no funds"))
+			}
+		}))
+		for range 240 {
+			require.Error(p.t, callers["call"](p.Node(0), p.Node(1).PID(refuser.Id), []byte{1}, time.Minute))
+			time.Sleep(time.Second)
 		}
 	}},
 	{name: "a member leaves", quorum: 1, play: func(p *pair) {

@@ -56,3 +56,15 @@ func TestMembersInTroubleComeFirstAndLeaveRoomForRails(t *testing.T) {
 		require.Equal(t, s.Height == 0, strings.Contains(screen, "10.0.0.47:7400"), "only a file has room for all")
 	}
 }
+
+func TestCallsThatFailComeFirst(t *testing.T) {
+	before, after := twoLooks()
+	after.At = before.At.Add(time.Second)
+	before.Outcomes = []snapshot.Outcomes{{Answered: 100}}
+	after.Outcomes = []snapshot.Outcomes{{Answered: 150}, {Kind: "cart", Errors: 7}, {Kind: "wallet\x1b", NotRun: 2, Unknown: 3}}
+	var memory Memory
+	memory.Frame(before)
+	memory.Frame(after)
+	screen := strings.Join(Lines(memory.Frame(after), Screen{Width: 80}), "\n") // a repeated snapshot keeps the rates
+	require.Regexp(t, `ANSWERED +ERRORS +NOT RUN +UNKNOWN\nwallet. +0 +0 +2 +3\ncart +0 +7 +0 +0\n\(actors\) +50 +0 +0 +0`, screen)
+}

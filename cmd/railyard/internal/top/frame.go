@@ -21,7 +21,8 @@ type railKey struct {
 type Frame struct {
 	Node      *snapshot.Node
 	rails     []railLine // trouble first
-	peerWidth int        // of a column of peers
+	outcomes  []outcomeRates
+	peerWidth int // of a column of peers
 	// Per second, over all rails.
 	out, in, sent, received, operations float64
 	puts, gets, messages                snapshot.Times
@@ -39,11 +40,15 @@ type railLine struct {
 // Memory makes frames of snapshots, one after the other.
 type Memory struct {
 	before *snapshot.Node
+	last   *Frame
 	trends map[railKey][]float64
 }
 
 // Frame adds a snapshot.
 func (m *Memory) Frame(n *snapshot.Node) *Frame {
+	if b := m.before; b != nil && b.Incarnation == n.Incarnation && b.At.Equal(n.At) { // a busy node repeats its snapshot
+		return m.last
+	}
 	n, peerWidth := withDistinctNames(n)
 	f := &Frame{Node: n, peerWidth: peerWidth}
 	old := map[railKey]snapshot.Rail{}
@@ -80,6 +85,7 @@ func (m *Memory) Frame(n *snapshot.Node) *Frame {
 		f.compare(m.before)
 	}
 	m.before = n
+	m.last = f
 	return f
 }
 
@@ -121,6 +127,7 @@ func (f *Frame) compare(b *snapshot.Node) {
 	t, was := f.Node.Totals, b.Totals
 	f.out, f.in = f.rate(t.BytesOut, was.BytesOut), f.rate(t.BytesIn, was.BytesIn)
 	f.sent, f.received = f.rate(t.MessagesSent, was.MessagesSent), f.rate(t.MessagesReceived, was.MessagesReceived)
+	f.compareOutcomes(b.Outcomes)
 	f.operations = f.rate(t.Completed, was.Completed)
 	f.puts, f.gets, f.messages = t.Puts.Since(was.Puts), t.Gets.Since(was.Gets), t.Messages.Since(was.Messages)
 }

@@ -64,7 +64,7 @@ var columns = []column{
 func Lines(f *Frame, s Screen) []string {
 	d := &drawing{Screen: s, peerWidth: f.peerWidth}
 	d.top(f)
-	d.sections(append(d.actors(f), calls(f), members(f.Node), grains(f.Node.Grains)))
+	d.sections(append(d.actors(f), calls(f), outcomes(f), members(f.Node), grains(f.Node.Grains)))
 	below := d.below(f)
 	d.table(f, len(below)+1)
 	for _, l := range below {

@@ -44,11 +44,14 @@ func Run(ctx context.Context, o Options) error {
 	return nil
 }
 
-// Once prints one view, of two looks a second apart, so many columns wide.
+// maxLooks bounds the wait of Once for a second snapshot. A busy node serves the same one for up to 5 s.
+const maxLooks = 8
+
+// Once prints one view of that width, from two snapshots that are at least a second apart.
 func Once(ctx context.Context, o Options, width int) error {
 	var memory Memory
 	var frame *Frame
-	for i := range 2 {
+	for i := 0; i < maxLooks && (frame == nil || frame.seconds <= 0); i++ {
 		if i > 0 {
 			select {
 			case <-time.After(lookEvery):

@@ -246,7 +246,7 @@ func TestOncePrintsRates(t *testing.T) {
 	n, err := At(serve(t, func(w http.ResponseWriter, _ *http.Request) {
 		looks++
 		s := before
-		if looks > 1 {
+		if looks > 2 { // a busy node repeats its snapshot
 			s = after
 		}
 		assert.NoError(t, json.NewEncoder(w).Encode(s))

@@ -1,0 +1,35 @@
+package actors
+
+import (
+	"context"
+	"errors"
+
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/actors/internal/nodeapi"
+	"railyard/rma"
+)
+
+// countCall records the result of Ask or AskAsync. It leaves out the calls with which package grain finds and calls a grain.
+func (n *Node) countCall(ctx context.Context, to *actor.PID, err error) {
+	if id := to.GetId(); id != nodeapi.PlacementID && id != nodeapi.ClaimsID && !nodeapi.IsAttempt(ctx) {
+		n.hooks.Outcomes.Count(outcomeOf(err))
+	}
+}
+
+// outcomeOf classifies the error of a call. A ReplyError comes first, since it may wrap the error of the handler's own call.
+func outcomeOf(err error) nodeapi.Outcome {
+	if err == nil {
+		return nodeapi.Answered
+	}
+	if _, answered := errors.AsType[*ReplyError](err); answered {
+		return nodeapi.AnsweredWithError
+	}
+	if errors.Is(err, ErrBadReply) {
+		return nodeapi.Answered
+	}
+	if errors.Is(err, rma.ErrOutcomeUnknown) {
+		return nodeapi.Unknown
+	}
+	return nodeapi.NotRun
+}
