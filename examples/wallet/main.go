@@ -1,0 +1,145 @@
+// Wallet is a service on grains that keeps its money in a database. This starts one member and the HTTP front, on SQLite in wallet.db:
+//
+//	go run -C examples/wallet .
+//	curl -X PUT localhost:8080/transfers/t1 -d '{"from": "bank", "to": "alice", "cents": 500}'
+//	curl localhost:8080/accounts/alice
+//
+// Only the account "bank" may be overdrawn. The caller chooses each transfer's ID, here t1, and after status 503 or no answer repeats
+// the request with the same ID. The front has no authentication.
+//
+// This starts three members on PostgreSQL, and the front as a client of the cluster:
+//
+//	go build -C examples/wallet -o "$PWD/bin/wallet"
+//	export RAILYARD_SECRET=$(openssl rand -hex 32) WALLET_DB=postgres://user:password@localhost/wallet
+//	cluster='-quorum 2 -seeds 127.0.0.1:7410 -seeds 127.0.0.1:7420 -seeds 127.0.0.1:7430'
+//	for i in 1 2 3; do bin/wallet $cluster -rails 127.0.0.1:74${i}0 -admin 127.0.0.1:748$i -http '' & done
+//	bin/wallet $cluster -client
+//
+// To deploy, send one member SIGTERM, start it again, and wait until /ready at its admin address answers 200.
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/asynkron/protoactor-go/cluster"
+
+	"railyard/actors"
+	"railyard/actors/grain"
+	"railyard/actors/membership"
+	"railyard/discovery"
+	"railyard/rail"
+)
+
+// stopTime is below the usual grace period of 30 s.
+const stopTime = 25 * time.Second
+
+type settings struct {
+	db, http, rails, admin string
+	seeds                  []string
+	quorum                 int
+	client                 bool
+}
+
+func main() {
+	var s settings
+	flag.StringVar(&s.db, "db", "", "PostgreSQL URL or SQLite file (default $WALLET_DB, or wallet.db)")
+	flag.StringVar(&s.http, "http", "127.0.0.1:8080", "address of the HTTP front; empty for none")
+	flag.StringVar(&s.rails, "rails", "127.0.0.1:7400", "this node's addresses, one for each NIC, joined with commas")
+	flag.StringVar(&s.admin, "admin", "127.0.0.1:7480", "address of the dashboard and of /ready")
+	flag.IntVar(&s.quorum, "quorum", 1, "more than half of the members")
+	flag.BoolVar(&s.client, "client", false, "run no grains, and use no database")
+	flag.Func("seeds", "the -rails of a member; may be repeated (default this node)", func(seed string) error {
+		s.seeds = append(s.seeds, seed)
+		return nil
+	})
+	flag.Parse()
+	if flag.NArg() > 0 {
+		log.Fatalf("unexpected argument %q", flag.Arg(0))
+	}
+	if s.seeds == nil {
+		s.seeds = []string{s.rails}
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal ends the process at once
+	if err := run(ctx, s); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// run serves until ctx ends.
+func run(ctx context.Context, s settings) error {
+	var options []cluster.ConfigOption
+	if !s.client {
+		db, err := openStore(ctx, cmp.Or(s.db, os.Getenv("WALLET_DB"), "wallet.db"))
+		if err != nil {
+			return fmt.Errorf("opening the database: %w", err)
+		}
+		defer db.Close()
+		options = append(options, cluster.WithKinds(accounts(db), settlers(db)))
+	}
+	w, err := join(s, options)
+	if err != nil {
+		return err
+	}
+	if !s.client {
+		go grain.Keep(ctx, w.node, w.cluster, "only", settlerKind)
+	}
+	front := &http.Server{Handler: routes(w), ReadTimeout: 10 * time.Second}
+	err = serve(ctx, front, s.http)
+
+	ctx, cancel := context.WithTimeout(context.Background(), stopTime)
+	defer cancel()
+	return errors.Join(err, front.Shutdown(ctx), w.node.Shutdown(ctx)) // the front's open requests still need the node
+}
+
+// join starts the node and its cluster.
+func join(s settings, options []cluster.ConfigOption) (w wallet, err error) {
+	cfg := actors.Config{
+		Secret:     []byte(os.Getenv("RAILYARD_SECRET")),
+		Admin:      s.admin,
+		AdminToken: os.Getenv("RAILYARD_TOKEN"),
+		JSONTypes:  messageTypes,
+		Errors:     replyErrors,
+		Setup: func(node *actors.Node) (err error) {
+			members := membership.Config{Seeds: discovery.Static(s.seeds...), Quorum: s.quorum}
+			w.cluster, err = membership.Join(node, "wallet", members, options...)
+			return err
+		},
+	}
+	for address := range strings.SplitSeq(s.rails, ",") {
+		cfg.Rails = append(cfg.Rails, rail.TCP(address))
+	}
+	w.node, err = actors.Start(actors.NewSystem(), cfg)
+	return w, err
+}
+
+// serve starts the front, if it has an address, and returns when it fails or ctx ends.
+func serve(ctx context.Context, front *http.Server, address string) error {
+	failed := make(chan error, 1)
+	if address != "" {
+		listener, err := net.Listen("tcp", address)
+		if err != nil {
+			return err
+		}
+		log.Printf("serving at http://%s", listener.Addr())
+		go func() { failed <- front.Serve(listener) }()
+	}
+	select {
+	case err := <-failed:
+		return err
+	case <-ctx.Done():
+		return nil
+	}
+}
