@@ -38,7 +38,11 @@ func TestMain(m *testing.M) {
 		os.Exit(m.Run())
 	}
 	enterPod()
-	member := join()
+	start := join
+	if os.Getenv("SEEDS") != "" {
+		start = joinBySeeds
+	}
+	member := start()
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		command, argument, _ := strings.Cut(lines.Text(), " ")
 		fmt.Println(member.do(command, argument))

@@ -18,7 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// pod is one replica of the Deployment, and the process of its container.
+// pod is one replica, and the process of its container.
 type pod struct {
 	*core.Pod
 	server  *server
@@ -38,6 +38,10 @@ func (s *server) createPod(t *testing.T, i int) *pod {
 	require.NoError(t, err)
 	template := deployment.Spec.Template
 	template.GenerateName = name + "-"
+	return s.createPodFrom(t, template, i)
+}
+
+func (s *server) createPodFrom(t *testing.T, template core.PodTemplateSpec, i int) *pod {
 	created, err := s.CoreV1().Pods(namespace).Create(t.Context(), &core.Pod{ObjectMeta: template.ObjectMeta, Spec: template.Spec},
 		meta.CreateOptions{})
 	require.NoError(t, err)
@@ -59,7 +63,9 @@ func (p *pod) environment(t *testing.T) []string {
 	env := []string{"KUBERNETES_SERVICE_HOST=127.0.0.1", "KUBERNETES_SERVICE_PORT=" + p.server.port}
 	fields := map[string]string{"status.podIP": p.ip, "metadata.namespace": p.Namespace}
 	for _, v := range p.Spec.Containers[0].Env {
-		if from := v.ValueFrom.SecretKeyRef; from != nil {
+		if v.ValueFrom == nil {
+			env = append(env, v.Name+"="+v.Value)
+		} else if from := v.ValueFrom.SecretKeyRef; from != nil {
 			secret, err := p.server.CoreV1().Secrets(namespace).Get(t.Context(), from.Name, meta.GetOptions{})
 			require.NoError(t, err)
 			require.Contains(t, secret.Data, from.Key)
@@ -75,7 +81,7 @@ func (p *pod) environment(t *testing.T) []string {
 func (p *pod) run(t *testing.T) {
 	cmd := exec.Command(os.Args[0], "member")
 	cmd.Env = append(p.environment(t), "TEST_HOSTNAME="+p.Name, "TEST_TOKEN="+p.token(t), "TEST_CA="+string(p.server.ca),
-		"TEST_STORE="+os.Getenv("TEST_STORE"))
+		"TEST_STORE="+os.Getenv("TEST_STORE"), "TEST_DNS="+os.Getenv("TEST_DNS"))
 	cmd.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags:  syscall.CLONE_NEWUSER | syscall.CLONE_NEWNS | syscall.CLONE_NEWUTS,
 		UidMappings: []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}},

@@ -29,7 +29,7 @@ import (
 const (
 	patience  = 2 * time.Minute
 	namespace = "shop"
-	name      = "shop" // of every object in the manifest
+	name      = "shop" // of the cluster and its objects
 )
 
 // server is a running API server, and its administrator's client.
@@ -103,8 +103,12 @@ func (s *server) apply(t *testing.T, file string) {
 	_, err := s.CoreV1().Namespaces().Create(t.Context(), &core.Namespace{ObjectMeta: meta.ObjectMeta{Name: namespace, Labels: labels}},
 		meta.CreateOptions{})
 	require.NoError(t, err)
-	secret := &core.Secret{ObjectMeta: meta.ObjectMeta{Name: name}, StringData: map[string]string{"secret": rand.Text()}}
+	secret := &core.Secret{ObjectMeta: meta.ObjectMeta{Name: name}, StringData: map[string]string{"secret": rand.Text(), "token": rand.Text()}}
 	_, err = s.CoreV1().Secrets(namespace).Create(t.Context(), secret, meta.CreateOptions{})
+	require.NoError(t, err)
+
+	account := &core.ServiceAccount{ObjectMeta: meta.ObjectMeta{Name: "default"}} // a controller's work
+	_, err = s.CoreV1().ServiceAccounts(namespace).Create(t.Context(), account, meta.CreateOptions{})
 	require.NoError(t, err)
 
 	manifest, err := os.ReadFile(file)
