@@ -13,7 +13,6 @@ import (
 	"github.com/asynkron/protoactor-go/cluster"
 
 	"railyard/actors"
-	"railyard/actors/grain"
 	"railyard/actors/membership"
 	"railyard/discovery"
 	"railyard/rail"
@@ -65,19 +64,12 @@ func startCluster(node *actors.Node, seeds []string) (*cluster.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	provider, err := membership.New(node, membership.Config{Seeds: discovery.Static(seeds...), Quorum: memberCount/2 + 1})
-	if err != nil {
-		return nil, err
-	}
-	c := cluster.New(node.ActorSystem(), cluster.Configure("cache", provider, grain.Lookup(node), actors.ClusterRemote(node),
-		cluster.WithKinds(entries(pool))))
-	c.StartMember()
-	return c, nil
+	cfg := membership.Config{Seeds: discovery.Static(seeds...), Quorum: memberCount/2 + 1}
+	return membership.Join(node, "cache", cfg, cluster.WithKinds(entries(pool)))
 }
 
-// leave stops the cluster before the node.
+// leave hands over the member's grains, and stops its node.
 func (m *member) leave() error {
-	m.cluster.Shutdown(true)
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
 	return errors.Join(m.node.Shutdown(ctx), m.cable.Close())

@@ -30,7 +30,7 @@ const (
 	quorum = 2
 	// callTime is long enough for a dead member's grains to move.
 	callTime = 15 * time.Second
-	endTime  = 5 * time.Second
+	endTime  = 25 * time.Second
 )
 
 // settings are a member's.
@@ -55,23 +55,17 @@ func join(s settings) (*member, error) {
 		Name:   s.name,
 		Rails:  []rail.Binding{rail.TCP(s.address), rail.TCP("127.0.0.1:0")},
 		Secret: []byte("known to members only"),
-		Setup: func(node *actors.Node) error {
-			provider, err := membership.New(node, membership.Config{Seeds: discovery.Static(s.seeds...), Quorum: quorum})
-			if err != nil {
-				return err
-			}
-			m.cluster = cluster.New(m.system, cluster.Configure("orchard", provider, grain.Lookup(node), actors.ClusterRemote(node),
-				cluster.WithKinds(cluster.NewKind(kind, counters()))))
-			m.cluster.StartMember()
-			return nil
+		Setup: func(node *actors.Node) (err error) {
+			cfg := membership.Config{Seeds: discovery.Static(s.seeds...), Quorum: quorum}
+			m.cluster, err = membership.Join(node, "orchard", cfg, cluster.WithKinds(cluster.NewKind(kind, counters())))
+			return err
 		},
 	})
 	return m, err
 }
 
-// leave says goodbye: to the cluster first, then to the peers' nodes.
+// leave hands over the member's grains, and stops its node.
 func (m *member) leave() error {
-	m.cluster.Shutdown(true)
 	ctx, done := context.WithTimeout(context.Background(), endTime)
 	defer done()
 	return m.node.Shutdown(ctx)
