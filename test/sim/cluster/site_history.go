@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -16,7 +17,7 @@ import (
 const maxCrashLines = 8
 
 var siteEpisodes = []func(*site){
-	(*site).deploy, (*site).runJobs, (*site).crashAndReuse, (*site).strand, (*site).strand, (*site).changeTimeout, (*site).unplugBriefly,
+	(*site).deploy, (*site).runJobs, (*site).crashAndReuse, (*site).crashForGood, (*site).strand, (*site).strand, (*site).changeTimeout, (*site).unplugBriefly,
 	(*site).dialOut,
 }
 
@@ -80,7 +81,10 @@ func (s *site) requireNoWarning() {
 func (s *site) deploy() {
 	for range 2 {
 		leaver := s.anyMember()
+		var watching sync.WaitGroup
+		watching.Go(func() { s.requireGoodbye(leaver) })
 		s.stop(leaver)
+		watching.Wait()
 		s.awaitMembers(100 * time.Millisecond)
 		s.start(role{cluster: production})
 		s.awaitMembers(timeout)
@@ -88,6 +92,19 @@ func (s *site) deploy() {
 	}
 	time.Sleep(2 * timeout)
 	s.requireNoWarning()
+}
+
+// requireGoodbye requires that the clients drop a leaver as soon as it drops itself, and not only after their next ping.
+func (s *site) requireGoodbye(leaver *process) {
+	for leaver.Snapshot().Cluster.HasQuorum {
+		time.Sleep(10 * time.Millisecond)
+	}
+	time.Sleep(100 * time.Millisecond)
+	for _, client := range s.running(production, true) {
+		if client.Snapshot().Cluster.Members == s.size {
+			s.fail("goodbye", "host %d still lists host %d, which has left", client.Index, leaver.Index)
+		}
+	}
 }
 
 // job runs a client that makes one call, at an address that no process has had.
@@ -139,9 +156,6 @@ func (s *site) crashAndReuse() {
 		if text := strings.Join(own, ""); len(own) > maxCrashLines || strings.Contains(text, "Quorum is not more") {
 			s.fail("warning", "a crash has cost host %d these lines:\n%s", p.Index, text)
 		}
-		if lost := p.Snapshot().LostPeers; len(lost) > 0 {
-			s.fail("lost peer", "host %d reports %v, although the cluster has removed it", p.Index, lost)
-		}
 	}
 	s.stop(stranger)
 	if stranger.client { // memberlist has taken it for the member, and gossips to the dead for half a minute
@@ -153,6 +167,20 @@ func (s *site) crashAndReuse() {
 	if s.dialsTo(victim.Address()) > before {
 		s.fail("trace of a member", "the members still call host %d, where they have met a stranger", victim.Index)
 	}
+}
+
+// crashForGood requires that a removed member is no lost peer, if nobody takes its address.
+func (s *site) crashForGood() {
+	victim := s.anyMember()
+	s.crash(victim)
+	s.awaitMembers(3 * timeout)
+	time.Sleep(2 * timeout)
+	for _, p := range s.members() {
+		if slices.Contains(p.Snapshot().LostPeers, victim.Address()) {
+			s.fail("lost peer", "host %d reports host %d, although the cluster has removed it", p.Index, victim.Index)
+		}
+	}
+	s.start(role{cluster: production})
 }
 
 // strand leaves a member too few others for a quorum, although some nodes still reach it. Its links fail both ways or one way, or
