@@ -82,7 +82,8 @@ var shapes = []shape{
 	}},
 	{"saving in Stopping", 0, saver, func(p *program) { p.every(70*ms, p.asks(5*time.Second, read)) }},
 	{"an idle timeout", 2 * time.Second, idling, func(p *program) { p.every(200*ms, p.asks(10*time.Second, work(2*time.Second))) }},
-	{"calls without answers", 0, worker, func(p *program) {
+	// A new activation counts such calls as its work until the first has timed out.
+	{"calls without answers", 3 * time.Second, worker, func(p *program) {
 		p.loop(500*ms, func() {
 			p.from.System.Root.RequestFuture(p.get(), done, 5*time.Second) // nobody waits for it
 		})
