@@ -20,7 +20,7 @@ const grainPoll = 10 * time.Millisecond
 
 // shutdownWith is shutdown for a node whose cluster is from membership.Join.
 func (n *Node) shutdownWith(ctx context.Context, c nodeapi.Cluster, from callSite) error {
-	if from.grain { // its call returns early, after which it may cancel ctx
+	if from.grain || from.await { // a grain may cancel ctx after its early return, and an Await's ends when its grain is handed over
 		deadline, limited := ctx.Deadline()
 		ctx = context.WithoutCancel(ctx)
 		if limited {

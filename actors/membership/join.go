@@ -113,8 +113,8 @@ func (j *joined) Shutdown(graceful bool) error {
 	return j.ClusterProvider.Shutdown(graceful)
 }
 
-// Leave implements nodeapi.Cluster. Grains get half of the time to become idle, and a quarter to stop. Unless they all have stopped, there
-// is no goodbye, so that the others wait as for a crashed member before they start those grains again.
+// Leave implements nodeapi.Cluster. Grains get half of the time to become idle, and a quarter to stop. If that time ends first, there is
+// no goodbye, so that the others wait as for a crashed member before they start those grains again. HandOver itself waits at most 19 s.
 func (j *joined) Leave(ctx context.Context) {
 	var idleLimit, limit <-chan time.Time
 	if deadline, limited := ctx.Deadline(); limited {

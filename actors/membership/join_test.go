@@ -103,6 +103,7 @@ func (s *service) produce() actor.Actor {
 }
 
 func (s *service) serve(c actor.Context, request string) {
+	node := actors.NodeOf(c)
 	switch request {
 	case "busy":
 		actors.Await(c, func(ctx context.Context) (struct{}, error) {
@@ -122,11 +123,24 @@ func (s *service) serve(c actor.Context, request string) {
 	case "ignore":
 		return
 	case "shutdown":
-		ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-		s.stopped <- actors.NodeOf(c).Shutdown(ctx)
-		cancel()
+		s.stopped <- shutdownWithin(context.Background(), node)
+	case "shutdown in a continuation":
+		actors.Await(c, func(context.Context) (struct{}, error) { return struct{}{}, nil }, func(struct{}, error) {
+			s.stopped <- shutdownWithin(context.Background(), node)
+		})
+	case "shutdown in an Await":
+		actors.Await(c, func(ctx context.Context) (struct{}, error) {
+			s.stopped <- shutdownWithin(ctx, node)
+			return struct{}{}, nil
+		}, func(struct{}, error) {})
 	}
 	c.Respond([]byte{})
+}
+
+func shutdownWithin(ctx context.Context, node *actors.Node) error {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	return node.Shutdown(ctx)
 }
 
 func (s *service) ask(from int, identity, request string) error {
@@ -233,16 +247,20 @@ func TestARollingRestartNeedsOnlyAQuorumAtTheNewMember(t *testing.T) {
 }
 
 func TestAGrainCanStopItsMember(t *testing.T) {
-	withService(t, func(s *service) {
-		identities := s.grainsOf(leaver, 3)
-		end := s.load(identities[1:])
-		require.NoError(s.t, s.ask(0, identities[0], "shutdown"))
-		require.NoError(s.t, <-s.stopped)
-		<-s.Node(leaver).Done()
-		require.NoError(s.t, s.ask(0, identities[0], "read"))
-		end()
-		s.requireGoodbye()
-	})
+	for _, request := range []string{"shutdown", "shutdown in a continuation", "shutdown in an Await"} {
+		t.Run(request, func(t *testing.T) {
+			withService(t, func(s *service) {
+				identities := s.grainsOf(leaver, 3)
+				end := s.load(identities[1:])
+				require.NoError(s.t, s.ask(0, identities[0], request))
+				require.NoError(s.t, <-s.stopped)
+				<-s.Node(leaver).Done()
+				require.NoError(s.t, s.ask(0, identities[0], "read"))
+				end()
+				s.requireGoodbye()
+			})
+		})
+	}
 }
 
 func TestBothShutdownsWorkInAnyOrder(t *testing.T) {

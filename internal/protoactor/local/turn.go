@@ -2,6 +2,7 @@ package local
 
 import (
 	"errors"
+	"reflect"
 	"sync"
 	"sync/atomic"
 
@@ -135,8 +136,20 @@ func (t *Turn) take() {
 		l.hold(t)
 	case !t.over.Swap(true):
 		t.unfollow()
-		l.run(t)
+		if l.move.Load() != nil {
+			l.continueGrain(t)
+		} else {
+			l.run(t)
+		}
 	}
+}
+
+// continueGrain is a function of its own so that ContinuesGrain can find it on the stack.
+func (l *Life) continueGrain(t *Turn) { l.run(t) }
+
+// ContinuesGrain reports whether a function, named as in a stack trace, runs a grain's continuation.
+func ContinuesGrain(function string) bool {
+	return function == reflect.TypeFor[Life]().PkgPath()+".(*Life).continueGrain"
 }
 
 // run runs a Turn, as a handler of the request that it continues.
