@@ -241,7 +241,11 @@ func TestARollingRestartNeedsOnlyAQuorumAtTheNewMember(t *testing.T) {
 		_, err := s.shutdown(client, time.Second)
 		require.NoError(s.t, err)
 		for _, logs := range s.logs {
-			require.Empty(s.t, logs.All())
+			// A node that dials a member just as that ends is reset, and warns because the next process stays in Setup for a second.
+			resets := logs.FilterMessage("cannot connect to peer").Filter(func(e observer.LoggedEntry) bool {
+				return strings.Contains(fmt.Sprint(e.ContextMap()["error"]), "connection reset by peer")
+			})
+			require.ElementsMatch(s.t, resets.All(), logs.All())
 		}
 	})
 }
