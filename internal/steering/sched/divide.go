@@ -30,11 +30,13 @@ func (f fastCarriers) includes(price float64) bool { return price < f.leastPrice
 // others rest in turn.
 type sustainedRate struct {
 	bytes      float64
+	area       float64 // bytes in flight × seconds
 	busy, late float64 // seconds with data in flight, and those of them in which it has queued
 }
 
-func (r *sustainedRate) add(bytes uint64, elapsed time.Duration, late bool) {
+func (r *sustainedRate) add(bytes, inFlight uint64, elapsed time.Duration, late bool) {
 	r.bytes += float64(bytes)
+	r.area += float64(inFlight) * elapsed.Seconds()
 	r.busy += elapsed.Seconds()
 	if late {
 		r.late += elapsed.Seconds()
@@ -42,15 +44,18 @@ func (r *sustainedRate) add(bytes uint64, elapsed time.Duration, late bool) {
 }
 
 func (r *sustainedRate) fade(keep float64) {
-	*r = sustainedRate{bytes: r.bytes * keep, busy: r.busy * keep, late: r.late * keep}
+	*r = sustainedRate{bytes: r.bytes * keep, area: r.area * keep, busy: r.busy * keep, late: r.late * keep}
 }
 
 // price returns the seconds per byte, or 0 unless data has queued. The time of data that has not is mostly its round trip.
-func (r *sustainedRate) price() float64 {
+//
+// The part of the bytes' time in flight that the round trip explains is left out. Otherwise a long path would seem slower the less it got.
+func (r *sustainedRate) price(roundTrip time.Duration) float64 {
 	if r.late < sampleTime.Seconds() || r.bytes < sampleBytes {
 		return 0
 	}
-	return r.busy / r.bytes
+	stay := r.area / r.bytes
+	return r.busy / r.bytes * max(1-roundTrip.Seconds()/stay, 0)
 }
 
 // Outlook says how a carrier would deliver more bulk data: at Rate bytes per second, from Start on. That is in seconds, as Path.Finish
@@ -64,7 +69,8 @@ type Outlook struct{ Start, Rate float64 }
 // A full carrier counts with the rate that it has shown: no more data can test a guess that it is faster.
 func (p *Path) Outlook(further uint64, full bool) Outlook {
 	backlog := p.backlog()
-	price := max(p.price(backlog), p.transit.least, p.sustained.price()) // parts that are too short to queue do not lower the rate
+	// Parts that are too short to queue do not lower the rate.
+	price := max(p.price(backlog), p.transit.least, p.sustained.price(p.rtt.value))
 	if fast := p.s.fast; fast.includes(price) && (price < fast.meanPrice || !p.rate.limit) {
 		price = fast.meanPrice
 	}

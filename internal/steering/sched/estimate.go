@@ -80,7 +80,7 @@ func (p *Path) sampleRate(now time.Duration, n, inFlight uint64, unqueued time.D
 	r, elapsed := &p.rate, now-p.rate.since
 	r.since, r.busy, r.bytes = now, r.busy+elapsed, r.bytes+n
 	r.area += float64(inFlight) * elapsed.Seconds()
-	p.sustained.add(n, elapsed, r.late)
+	p.sustained.add(n, inFlight, elapsed, r.late)
 	delayed := r.late && r.stay() > unqueued.Seconds()
 	if !p.sampleComplete(delayed) {
 		return

@@ -58,3 +58,13 @@ func TestALoneTransferFillsLinksWithDeepBuckets(t *testing.T) {
 		assert.Greater(t, playSite(s, time.Second, false)[0].Rates[0]/(float64(count)*shaped.Rate), fewNICsFloor, "%d NICs", count)
 	}
 }
+
+// The distant rail is ten times as fast, and spends most of each transfer on its round trip. That must not count against its rate.
+func TestADistantRailGetsItsShareOfALoneTransfer(t *testing.T) {
+	const size, window = 16 << 20, 400 * ms
+	distant := nics(1, 10, 5*ms)
+	rate := func(rails []steergen.Rail) float64 {
+		return playSite(siteOf(t, rails, 0, steergen.Load{Kind: steergen.Puts, Size: size, Depth: 1}), window, false)[0].Rates[0]
+	}
+	assert.GreaterOrEqual(t, rate(behind(management, distant)), rate(distant))
+}
