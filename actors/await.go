@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"go.uber.org/zap"
 
 	"railyard/actors/internal/spawn"
 	"railyard/internal/protoactor/local"
@@ -68,7 +67,7 @@ func startTask(c actor.Context, work func(context.Context), then func()) {
 	var panicked any
 	var jobs *local.Jobs
 	if n := NodeOf(c); n != nil {
-		jobs = &n.ending.jobs
+		jobs = &n.stopper.jobs
 	}
 	var turn *local.Turn
 	turn = local.NewTurn(c, jobs, func() {
@@ -99,29 +98,6 @@ func (t *task) work(ctx context.Context, work func(context.Context)) {
 }
 
 var taskWork = reflect.TypeFor[task]().PkgPath() + ".(*task).work"
-
-// withAwaits adds the open Awaits to what Shutdown waits for in its first step: those at its beginning, and those at the time when the
-// last request has been answered. Later ones, as of a timer's messages, do not prolong that step.
-func (e *ending) withAwaits(requests func() (work, actors int)) func() (work, actors int) {
-	e.jobs.Include()
-	answered := false
-	return func() (work, actors int) {
-		work, actors = requests()
-		if work == 0 && !answered {
-			answered = true
-			e.jobs.Include()
-		}
-		jobs, busy := e.jobs.Remaining()
-		return work + jobs, max(actors, busy) // they may be the same actors
-	}
-}
-
-// giveUpAwaits lets the poisoned actors stop. late is the number of Awaits that were open after the first step.
-func (n *Node) giveUpAwaits(late int) {
-	if open := late + n.ending.jobs.ReleasePills(); open > 0 {
-		n.log.Warn("shutdown no longer waits for open Awaits", zap.Int("count", open))
-	}
-}
 
 // taskOf returns the actor's task that ctx belongs to, or nil.
 func taskOf(ctx context.Context, c actor.Context) *task {

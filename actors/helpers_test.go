@@ -128,7 +128,7 @@ func nodeIn(t testing.TB, sys *actor.ActorSystem, change ...func(*Config)) testN
 		if !n.phase.Begun() { // otherwise the test has judged the result
 			assert.NoError(t, n.Shutdown(ctx), "shutting down %s", n.Address())
 		}
-		_ = n.ending.wait(ctx)
+		_ = n.stopper.wait(ctx)
 		sys.Shutdown()
 	})
 	return testNode{n, sys}

@@ -288,7 +288,7 @@ func TestShutdownWithoutTime(t *testing.T) {
 	require.ErrorIs(t, n.Shutdown(ctx), context.DeadlineExceeded)
 	next(t, whenClosed(op.Done()), "the outcome")
 	require.ErrorIs(t, op.Err(), rma.ErrShutdown)
-	require.Equal(t, n.Shutdown(context.Background()), n.ending.err, "the same again")
+	require.Equal(t, n.Shutdown(context.Background()), n.stopper.err, "the same again")
 }
 
 // Users add middleware to the framework's actors, and a panic in there is judged, rerouted and

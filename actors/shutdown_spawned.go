@@ -35,7 +35,8 @@ type undecodedMessages struct {
 
 // endSpawning waits until the activator has served the requests that have arrived, unless one of its producers or subscribers is the
 // caller of Shutdown. If ctx has ended, a later step reports that.
-func (n *Node) endSpawning(ctx context.Context) *spawnedActors {
+func (s *stopper) endSpawning(ctx context.Context) *spawnedActors {
+	n := s.node
 	for ended := n.activator.End(); ; {
 		select {
 		case <-ended:
@@ -43,8 +44,8 @@ func (n *Node) endSpawning(ctx context.Context) *spawnedActors {
 		case <-ctx.Done():
 			return &spawnedActors{node: n}
 		case <-time.After(part(ctx, 4, callerStall) + time.Millisecond):
-			if n.ending.activators.Load() > 0 {
-				go n.poisonLatecomers(ended, n.activator.Children())
+			if s.activators.Load() > 0 {
+				go s.poisonLatecomers(ended, n.activator.Children())
 				return &spawnedActors{node: n, ids: append(n.activator.Children(), spawn.ActivatorID), stuck: true}
 			}
 		}
@@ -52,11 +53,11 @@ func (n *Node) endSpawning(ctx context.Context) *spawnedActors {
 }
 
 // poisonLatecomers poisons the actors that a stuck activator spawns after all.
-func (n *Node) poisonLatecomers(ended <-chan struct{}, earlier []string) {
+func (s *stopper) poisonLatecomers(ended <-chan struct{}, earlier []string) {
 	<-ended
-	for _, id := range n.activator.Children() {
+	for _, id := range s.node.activator.Children() {
 		if !slices.Contains(earlier, id) {
-			n.inlets.PostUser(id, &actor.PoisonPill{})
+			s.node.inlets.PostUser(id, &actor.PoisonPill{})
 		}
 	}
 }

@@ -19,14 +19,15 @@ func (host) OutlastsActors(target string) bool { return stream.IsEnd(target) || 
 
 // finishNotifications refuses further puts that would notify an actor. It then waits for the notifications of those that have succeeded,
 // and for the Awaits that they have begun.
-func (n *Node) finishNotifications(ctx context.Context, inNode bool) {
+func (s *stopper) finishNotifications(ctx context.Context, inNode bool) {
+	n := s.node
 	n.phase.Enter(shutdown.StoppingActors)
 	manager := hostapi.ManagerOf(n.manager())
 	if !manager.RefuseLatePuts() && !n.inlets.Notified() {
 		return
 	}
 	var queued func() (work, actors int)
-	w := n.newWait(ctx, n.ending.withAwaits(func() (work, actors int) {
+	w := s.newWait(ctx, s.withAwaits(func() (work, actors int) {
 		if queued == nil {
 			if manager.RefuseLatePuts() {
 				return 1, 0
@@ -35,28 +36,28 @@ func (n *Node) finishNotifications(ctx context.Context, inNode bool) {
 		}
 		return queued()
 	}))
-	n.drain(ctx, w, inNode)
-	if _, actors := n.inlets.Notifications()(); !n.ending.mayBeCallers(actors) {
+	s.drain(ctx, w, inNode)
+	if _, actors := n.inlets.Notifications()(); !s.mayBeCallers(actors) {
 		n.log.Warn("shutdown no longer waits for the notifications of successful puts", zap.Int("actors", actors))
 	}
 }
 
 // releaseMemory ends Alloc. If the shutdown was clean, it also unmaps that memory, unless an actor may still use it.
-func (n *Node) releaseMemory(clean bool) error {
-	return n.memory.Close(clean, n.memory.Len() > 0 && n.actorsBusy())
+func (s *stopper) releaseMemory(clean bool) error {
+	return s.node.memory.Close(clean, s.node.memory.Len() > 0 && s.actorsBusy())
 }
 
 // actorsBusy reports whether an actor of the application has an unprocessed message or an open Await. Any of these may refer to memory
 // that a put has filled.
-func (n *Node) actorsBusy() bool {
-	if n.inlets.Awaited() {
+func (s *stopper) actorsBusy() bool {
+	if s.node.inlets.Awaited() {
 		return true
 	}
-	for id, process := range protoactor.Actors(n.system) {
+	for id, process := range protoactor.Actors(s.node.system) {
 		own := strings.HasPrefix(id, reservedPrefix) || id == supervisorID
 		if !own && protoactor.MailboxOf(process).Unprocessed() > 0 {
 			return true
 		}
 	}
-	return n.ending.jobs.Open()
+	return s.jobs.Open()
 }

@@ -2,7 +2,8 @@
 // uses only names that all supported versions share; docs/compatibility.md lists those versions. What concerns protoactor's
 // package remote is in the subpackage remoting.
 //
-// Call [Check] before anything else. It covers every private field.
+// Call [Check] before anything else. It compares the name and type of each private field, but cannot tell whether its meaning has changed.
+// The two fields of protoactor's cluster are checked when a cluster starts.
 //
 // These functions write private fields, each because protoactor has no public way to do its job (decision 0027):
 //

@@ -6,7 +6,7 @@ var lifeMutants = []mutant{
 	{"turn-after-stopping", "internal/protoactor/local/turn.go", "protoactor.Ending(t.context) ||", "!«on» && «old»"},
 	{"turn-starves-mailbox", "internal/protoactor/local/turn.go", "t.chainedAt = l.turns.messages", skipped},
 	{"held-turn-forgotten", "internal/protoactor/local/turn.go", "l.turns.held == nil && !l.unhooked", "!«on» && «old»"},
-	{"awaits-not-drained", "actors/await.go", "return work + jobs, ", "if «on» { jobs = 0 }\n«old»"},
+	{"awaits-not-drained", "actors/shutdown_requests.go", "return work + jobs, ", "if «on» { jobs = 0 }\n«old»"},
 	{"pill-cuts-awaits", "internal/protoactor/local/jobs.go", "j.life.pill.jobs.Add(1)", "if «on» { j.delays = false } else { «old» }"},
 	{"chain-not-drained", "internal/protoactor/local/jobs.go", "running != nil && running.job != nil {",
 		"running != nil && «on» {\nreturn\n} else if «old»"},

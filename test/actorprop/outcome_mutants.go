@@ -25,7 +25,7 @@ var outcomeMutants = []mutant{
 	{"wait-extends-deadline", "actors/internal/codec/headers.go", "-maxTimeout)-delay)",
 		"-maxTimeout)-map[bool]time.Duration{false: delay}[«on»])"},
 	{"router-ignores-caller", "actors/call.go", "c.sending.Store(true)", skipped},
-	{"leaving-unannounced", "actors/shutdown.go", "unconfirmed := hostapi.Of(e).AnnounceLeaving()",
+	{"leaving-unannounced", "actors/shutdown_requests.go", "unconfirmed := hostapi.Of(e).AnnounceLeaving()",
 		"unconfirmed := !«on» && hostapi.Of(e).AnnounceLeaving()"},
 	{"leaving-ignored", "internal/flow/outbound/outbox.go", "if o.defers(m) {", "if !«on» && o.defers(m) {"},
 	{"leaving-confirmed-early", "endpoint/leaving.go", "e.awaitReplies(whenever(func() bool { return false }))", skipped},

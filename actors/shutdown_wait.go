@@ -1,0 +1,67 @@
+package actors
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"railyard/actors/internal/flow"
+)
+
+// This file bounds Shutdown's waits for the application.
+
+// part returns one nth of the time that ctx leaves, and at most limit.
+func part(ctx context.Context, n, limit time.Duration) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return min(time.Until(deadline)/n, limit)
+	}
+	return limit
+}
+
+const (
+	// Go cannot tell which actor a goroutine runs. One that makes no progress for callerStall is taken for a caller of Shutdown.
+	callerStall = time.Second
+	forever     = time.Duration(math.MaxInt64)
+)
+
+// workWait is a wait of Shutdown for work that may never finish.
+type workWait struct {
+	stopper *stopper
+	// remaining returns the amount of work, and how many actors have it.
+	remaining func() (work, actors int)
+	// unaccepted is the part of that work which began after Shutdown. It is waited for, but its end is no progress.
+	unaccepted  int
+	work        int // the rest
+	answered    int64
+	moved       time.Time // when work last fell, or a request was answered
+	callerStall time.Duration
+}
+
+func (s *stopper) newWait(ctx context.Context, remaining func() (work, actors int)) *workWait {
+	return &workWait{stopper: s, remaining: remaining, moved: time.Now(), callerStall: part(ctx, 4, callerStall)}
+}
+
+// run returns when no work is left but that of Shutdown's callers, when none has finished for stall, after limit, or when ctx ends.
+func (w *workWait) run(ctx context.Context, limit, stall time.Duration) {
+	for began := time.Now(); ctx.Err() == nil && time.Since(began) < limit; {
+		work, actors := w.remaining()
+		answered := w.stopper.answered.Load() + int64(w.stopper.jobs.Ended())
+		if work-w.unaccepted < w.work || answered > w.answered {
+			w.moved = time.Now()
+		}
+		w.work, w.answered = work-w.unaccepted, answered
+		if idle := time.Since(w.moved); work == 0 || idle >= stall || idle >= w.callerStall && w.stopper.mayBeCallers(max(actors, 1)) {
+			return
+		}
+		time.Sleep(flow.PollPause(actors))
+	}
+}
+
+// drain runs a wait for the application's actors, within the limits of one step.
+func (s *stopper) drain(ctx context.Context, w *workWait, inNode bool) {
+	stall := s.node.cfg.shutdownWait()
+	if inNode { // the caller may be a reader that the wait depends on
+		stall = min(stall, w.callerStall)
+	}
+	w.run(ctx, part(ctx, 2, s.node.cfg.OutageLimit), stall)
+}
