@@ -29,6 +29,11 @@
 // that figure for 64 callers, beside bulk and at a round trip of 40 ms, and the p99 while both rails lose 2 % of their packets. With
 // -against COMMIT another release takes turns with this one, and the slowest put of the bulk must be within 10 % of that one's.
 //
+// # duplex
+//
+// Compares each direction of a fan-out with an upload, of an incast with a download, and of asymmetric lines with plain TCP, on shaped
+// links. Each must get 0.85 of TCP's rate, and meet the limits of saturate, whose flags it has.
+//
 // # failover
 //
 // Cuts real links under a transfer, and under one of MPTCP beside it. The whole suite takes about an hour. Its checks are cuts, stripes
@@ -46,6 +51,16 @@
 //
 // Measures roles, drains and several connections per NIC pair. The checks are drain, standby, unnamed and flows, each once for either
 // host. The last needs ss and tc.
+//
+// # saturate
+//
+// Checks what virtual time cannot show, because there a node needs no CPU. It saturates the CPU with each ordinary load, one way and both,
+// over two and four loopback rails. One load is actors that compute. Healthy rails must lose no connection, and each direction must move
+// data. What recalls send twice must stay under 1 % of the bytes, or 5 % beside computing actors.
+//
+//	go run ./test/lab/measure saturate -run small -time 5s
+//	go run ./test/lab/measure saturate -release v0.11.0    judge an earlier release
+//	go run ./test/lab/measure saturate -peer v0.11.0       only the first node runs this one
 //
 // # stalls
 //

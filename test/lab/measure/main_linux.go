@@ -19,8 +19,10 @@ var suites = map[string]func() func(*report){
 	"alarms":    alarmsSuite,
 	"broadcast": broadcastSuite,
 	"calls":     callsSuite,
+	"duplex":    duplexSuite,
 	"failover":  failoverSuite,
 	"operator":  operatorSuite,
+	"saturate":  saturateSuite,
 	"stalls":    stallsSuite,
 	"steering":  steeringSuite,
 }

@@ -29,6 +29,7 @@ type nodeConfig struct {
 	Traffic   *trafficRole
 	Steering  *steeringRole
 	Broadcast *broadcastRole
+	Flood     *floodRole
 }
 
 // node is the state of a node's process that all roles share.
@@ -49,6 +50,8 @@ func startNode(s *nodeproc.Server, config nodeConfig) (address string, err error
 			config.Steering.serve(n, len(config.Rails))
 		case config.Broadcast != nil:
 			config.Broadcast.serve(n)
+		case config.Flood != nil:
+			config.Flood.serve(n)
 		}
 		address = n.Address()
 	})

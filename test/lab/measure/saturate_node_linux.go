@@ -12,41 +12,40 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"railyard/actors"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/test/internal/nodeproc"
 )
 
-// nodeConfig is what a node's process starts with: the address of each NIC.
-type nodeConfig struct{ Hosts []string }
+// floodRole makes a node run loads at full speed, and serve those of others. Hosts has the address of each NIC.
+type floodRole struct{ Hosts []string }
 
-// job is a load on another node.
-type job struct {
+// floodJob is a load on another node.
+type floodJob struct {
 	Load, Node string
 }
 
-// counts are a node's totals. Each byte is counted at one end: in Sent when its operation completes, or else in Received.
-type counts struct {
+// floodCounts are a node's totals. Each byte is counted at one end: in Sent when its operation completes, or else in Received.
+type floodCounts struct {
 	Sent, Received int64
 	Lost           []string
-	Wire           wireBytes
+	Wire           wireTotals
 }
 
-// wireBytes is what a node has written to its rails, and the part of it that it sent again to pass a late rail.
-type wireBytes struct {
+// wireTotals is what a node has written to its rails, and the part of it that it sent again to pass a late rail.
+type wireTotals struct {
 	All    float64 `json:"bytes_out"`
 	Copies float64 `json:"message_copy_bytes"`
 }
 
 const (
-	startCommand nodeproc.Command[job, struct{}]    = "load"
-	countCommand nodeproc.Command[struct{}, counts] = "count"
+	floodCommand      nodeproc.Command[floodJob, struct{}]    = "load"
+	floodCountCommand nodeproc.Command[struct{}, floodCounts] = "count"
 )
 
-// node runs loads, and serves those of others.
-type node struct {
-	*actors.Node
+// floodNode is a node with a floodRole.
+type floodNode struct {
+	node
 	hosts          []string
 	sent, received atomic.Int64
 
@@ -54,34 +53,28 @@ type node struct {
 	lost []string
 }
 
-func startNode(s *nodeproc.Server, config nodeConfig) (string, error) {
-	system := actor.NewActorSystem(nodeproc.Quiet())
-	cfg := actors.Config{Secret: []byte("the same on all nodes")}
-	for _, host := range config.Hosts {
-		cfg.Rails = append(cfg.Rails, rail.TCP(host+":0"))
-	}
-	n := &node{Node: must(actors.Start(system, cfg)), hosts: config.Hosts}
+func (role floodRole) serve(base node) {
+	n := &floodNode{node: base, hosts: role.Hosts}
 	go n.recordLosses(n.Events().Subscribe(context.Background()))
-	n.serve(system.Root)
-	startCommand.Handle(s, func(j job) (struct{}, error) {
-		loads[j.Load](n, j)
+	n.spawnTargets()
+	floodCommand.Handle(n.commands, func(j floodJob) (struct{}, error) {
+		floodLoads[j.Load](n, j)
 		return struct{}{}, nil
 	})
-	countCommand.Handle(s, func(struct{}) (counts, error) {
+	floodCountCommand.Handle(n.commands, func(struct{}) (floodCounts, error) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		return counts{Sent: n.sent.Load(), Received: n.received.Load(), Lost: n.lost, Wire: n.wireBytes()}, nil
+		return floodCounts{Sent: n.sent.Load(), Received: n.received.Load(), Lost: n.lost, Wire: n.wireTotals()}, nil
 	})
-	return n.Address(), nil
 }
 
-// wireBytes goes through JSON, so that the program also builds with releases that lack the second field.
-func (n *node) wireBytes() (w wireBytes) {
-	check(json.Unmarshal(must(json.Marshal(n.Snapshot().Totals)), &w))
+// wireTotals goes through JSON, so that the program also builds with releases that lack the second field.
+func (n *floodNode) wireTotals() (w wireTotals) {
+	try(json.Unmarshal(must(json.Marshal(n.Snapshot().Totals)), &w))
 	return w
 }
 
-func (n *node) recordLosses(events <-chan rail.Event) {
+func (n *floodNode) recordLosses(events <-chan rail.Event) {
 	for e := range events {
 		if e.Kind == rail.RailRetired {
 			n.mu.Lock()
@@ -91,14 +84,14 @@ func (n *node) recordLosses(events <-chan rail.Event) {
 	}
 }
 
-func (n *node) serve(root *actor.RootContext) {
-	ref := n.Ref(must(n.Register(make([]byte, blockSize), rma.RemoteRead|rma.RemoteWrite)))
+func (n *floodNode) spawnTargets() {
+	ref := n.Ref(must(n.Register(make([]byte, floodBlock), rma.RemoteRead|rma.RemoteWrite)))
 	spawn := func(name string, handle func(c actor.Context, m []byte)) {
-		must(root.SpawnNamed(actor.PropsFromFunc(func(c actor.Context) {
+		n.spawn(name, func(c actor.Context) {
 			if m, ok := c.Message().([]byte); ok {
 				handle(c, m)
 			}
-		}), name))
+		})
 	}
 	spawn("memory", func(c actor.Context, _ []byte) { c.Respond(ref) })
 	addresses := n.serveTCP()
@@ -119,7 +112,7 @@ func (n *node) serve(root *actor.RootContext) {
 }
 
 // serveTCP accepts plain connections on each NIC, and returns their addresses.
-func (n *node) serveTCP() (addresses []string) {
+func (n *floodNode) serveTCP() (addresses []string) {
 	for _, host := range n.hosts {
 		var config net.ListenConfig
 		config.SetMultipathTCP(false)
@@ -131,10 +124,10 @@ func (n *node) serveTCP() (addresses []string) {
 }
 
 // drain counts what arrives on a listener's connections.
-func (n *node) drain(l net.Listener) {
+func (n *floodNode) drain(l net.Listener) {
 	for {
 		go func(conn io.Reader) {
-			for block := make([]byte, blockSize); ; {
+			for block := make([]byte, floodBlock); ; {
 				k, err := conn.Read(block)
 				if err != nil {
 					return // the other process has been killed, at the end of the measurement

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	blockSize = 256 << 10
+	floodBlock = 256 << 10
 	// plainTCP is the load that has a connection of its own on each NIC.
 	plainTCP = "tcp"
 	// computing is the load that keeps every worker of the peer busy, so that the goroutines of its rails wait long for a CPU.
@@ -27,18 +27,18 @@ const (
 	workersPerCPU = 48
 )
 
-// loads start goroutines that run until the process ends.
-var loads = map[string]func(*node, job){
+// floodLoads start goroutines that run until the process ends.
+var floodLoads = map[string]func(*floodNode, floodJob){
 	"tiny":    flood(8),
 	"small":   flood(64),
 	"flood":   flood(16 << 10),
 	"large":   flood(1 << 20),
-	"calls":   (*node).calls,
-	computing: (*node).computing,
-	"puts":    (*node).puts,
-	"gets":    (*node).gets,
-	"streams": (*node).streams,
-	plainTCP:  (*node).plainTCP,
+	"calls":   (*floodNode).calls,
+	computing: (*floodNode).computing,
+	"puts":    (*floodNode).puts,
+	"gets":    (*floodNode).gets,
+	"streams": (*floodNode).streams,
+	plainTCP:  (*floodNode).plainTCP,
 }
 
 // repeat runs a step in a loop. An error ends the process, after the time in which the end of the measurement would have killed it.
@@ -55,15 +55,15 @@ func repeat(workers int, step func() error) {
 	}
 }
 
-func flood(size int) func(*node, job) {
-	return func(n *node, j job) {
+func flood(size int) func(*floodNode, floodJob) {
+	return func(n *floodNode, j floodJob) {
 		must(n.Connect(context.Background(), j.Node))
 		to, message := actor.NewPID(j.Node, "sink"), make([]byte, size)
 		repeat(1, func() error { return n.Send(context.Background(), to, message) })
 	}
 }
 
-func (n *node) calls(j job) {
+func (n *floodNode) calls(j floodJob) {
 	to, request := actor.NewPID(j.Node, "sink"), make([]byte, 200)
 	repeat(256, func() error {
 		_, err := n.Ask(context.Background(), to, request)
@@ -88,7 +88,7 @@ func compute(sum uint64) uint64 {
 	return sum
 }
 
-func (n *node) computing(j job) {
+func (n *floodNode) computing(j floodJob) {
 	must(n.Connect(context.Background(), j.Node))
 	for _, name := range workers() {
 		to, request := actor.NewPID(j.Node, name), make([]byte, 200)
@@ -99,37 +99,37 @@ func (n *node) computing(j job) {
 	}
 }
 
-func (n *node) memory(j job) rma.Ref {
+func (n *floodNode) memory(j floodJob) rma.Ref {
 	return must(actors.Ask[rma.Ref](context.Background(), n.Node, actor.NewPID(j.Node, "memory"), []byte{}))
 }
 
-func (n *node) puts(j job) {
-	ref, block := n.memory(j), make([]byte, blockSize)
+func (n *floodNode) puts(j floodJob) {
+	ref, block := n.memory(j), make([]byte, floodBlock)
 	repeat(32, func() error {
-		defer n.sent.Add(blockSize)
+		defer n.sent.Add(floodBlock)
 		return n.Put(context.Background(), ref, 0, block)
 	})
 }
 
-func (n *node) gets(j job) {
+func (n *floodNode) gets(j floodJob) {
 	ref := n.memory(j)
 	for range 32 {
-		block := make([]byte, blockSize)
+		block := make([]byte, floodBlock)
 		repeat(1, func() error {
-			defer n.received.Add(blockSize)
+			defer n.received.Add(floodBlock)
 			return n.Get(context.Background(), ref, 0, block)
 		})
 	}
 }
 
-func (n *node) streams(j job) {
+func (n *floodNode) streams(j floodJob) {
 	for range 8 {
 		write(must(n.Dial(context.Background(), j.Node, "sink")))
 	}
 }
 
 // plainTCP uses the congestion control that rails choose.
-func (n *node) plainTCP(j job) {
+func (n *floodNode) plainTCP(j floodJob) {
 	addresses := must(actors.Ask[[]byte](context.Background(), n.Node, actor.NewPID(j.Node, "addresses"), []byte{}))
 	for address := range strings.FieldsSeq(string(addresses)) {
 		conn := must(new(net.Dialer).DialContext(context.Background(), "tcp", address))
@@ -137,13 +137,13 @@ func (n *node) plainTCP(j job) {
 		err := must(conn.(*net.TCPConn).SyscallConn()).Control(func(fd uintptr) {
 			refused = unix.SetsockoptString(int(fd), unix.IPPROTO_TCP, unix.TCP_CONGESTION, "cubic")
 		})
-		check(errors.Join(err, refused))
+		try(errors.Join(err, refused))
 		write(conn)
 	}
 }
 
 func write(conn io.Writer) {
-	block := make([]byte, blockSize)
+	block := make([]byte, floodBlock)
 	repeat(1, func() error {
 		_, err := conn.Write(block)
 		return err

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -19,8 +17,8 @@ const (
 	// trips that the fast direction measures, which then leaves a rail idle for a while. It usually gets over 0.9, but as little as 0.63
 	// on a busy machine. One rail alone gets 0.5.
 	idleRailFloor = 0.6
-	// settle is how long the loads run before they are measured.
-	settle = 2 * time.Second
+	// duplexSettle is how long the loads run before they are measured.
+	duplexSettle = 2 * time.Second
 )
 
 // shape is a hub, its peers behind two shared links, and the flows between them.
@@ -37,27 +35,26 @@ var shapes = []shape{
 	{"lines", 400e6, 40e6, 1, []flow{{0, 1}, {1, 0}}},
 }
 
-func duplexCells() (all []cell) {
-	for _, s := range shapes {
-		for _, load := range []string{"puts", "flood"} {
-			name, floors := s.name+"/"+load, [2]float64{tcpFloor, tcpFloor}
-			if name == "lines/flood" {
-				name, floors[0] = name+"/known-idle-rail", idleRailFloor
+func duplexSuite() func(*report) {
+	return floodSuite(func(r *report, o floodOptions) {
+		for _, s := range shapes {
+			for _, load := range []string{"puts", "flood"} {
+				name, floors := s.name+"/"+load, [2]float64{tcpFloor, tcpFloor}
+				if name == "lines/flood" {
+					name, floors[0] = name+"/known-idle-rail", idleRailFloor
+				}
+				r.run(name, func() { s.compare(r, o, load, floors) })
 			}
-			all = append(all, cell{name: name, run: func(o options) (string, bool, error) { return s.compare(o, load, floors) }})
 		}
-	}
-	return all
+	})
 }
 
 // compare judges a load against plain TCP, with a floor for each direction.
-func (s shape) compare(o options, load string, floors [2]float64) (figures string, ok bool, err error) {
-	tcp, err := s.measure(o, plainTCP)
-	if err != nil {
-		return "", false, err
-	}
-	got, err := s.measure(o, load)
+func (s shape) compare(r *report, o floodOptions, load string, floors [2]float64) {
+	tcp := s.measure(o, plainTCP)
+	got := s.measure(o, load)
 	health, ok := got.health(load)
+	figures := ""
 	for way, name := range []string{"out", "back"} {
 		part := got.rates[way] / tcp.rates[way]
 		ok = ok && part >= floors[way]
@@ -68,29 +65,20 @@ func (s shape) compare(o options, load string, floors [2]float64) (figures strin
 		ok = ok && share >= steergen.ShareFloor
 		figures += fmt.Sprintf("least share %.2f; ", share)
 	}
-	return figures + health, ok, err
+	r.expect(ok, "%s", figures+health)
 }
 
-func (s shape) measure(o options, load string) (t totals, err error) {
-	l, err := lab.New(lab.Options{Rails: 2, Rates: []int64{s.out}, BackRate: s.back})
-	if err != nil {
-		return t, err
-	}
-	defer func() { err = errors.Join(err, l.Close()) }()
-	ctx, cancel := context.WithTimeout(context.Background(), settle+o.window+patience)
-	defer cancel()
-	var nodes site
-	defer nodes.close()
-	side, program := lab.A, ""
+func (s shape) measure(o floodOptions, load string) floodTotals {
+	l := must(lab.New(lab.Options{Rails: 2, Rates: []int64{s.out}, BackRate: s.back}))
+	defer func() { try(l.Close()) }()
+	var hosts floodSite
+	defer hosts.nodes.kill()
+	side, program := lab.A, o.hub
 	for range 1 + s.peers {
-		config := nodeConfig{Hosts: []string{l.Address(side, 0).String(), l.Address(side, 1).String()}}
-		if err := nodes.add(ctx, config, nodeproc.Options{Within: l.Within(side), Program: program}); err != nil {
-			return t, err
-		}
+		addresses := []string{l.Address(side, 0).String(), l.Address(side, 1).String()}
+		hosts.add(addresses, nodeproc.Options{Within: l.Within(side), Program: program})
 		side, program = lab.B, o.peer
 	}
-	if err := nodes.start(ctx, load, s.flows); err != nil {
-		return t, err
-	}
-	return nodes.measure(ctx, settle, o.window)
+	hosts.start(load, s.flows)
+	return hosts.measure(duplexSettle, o.window)
 }
