@@ -12,7 +12,6 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
-	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -174,7 +173,6 @@ func TestShutdownCountsAllLossesOfAPeerThatIsNotConnected(t *testing.T) {
 
 // Each stage stops once it has passed everything on. That must leave no more than a brief Shutdown can send.
 func TestRelaysFeelTheBackpressureOfASlowActor(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
 	const records = 60
 	for _, relays := range []int{1, 3} {
 		t.Run(fmt.Sprint(relays), func(t *testing.T) {
@@ -204,7 +202,6 @@ func TestRelaysFeelTheBackpressureOfASlowActor(t *testing.T) {
 
 // The first actor sends a batch from one Receive. The last returns each message to it by a Send, or calls it and waits.
 func TestWaitCyclesThroughSeveralNodesAreBroken(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
 	const messages = 200
 	for _, k := range []struct {
 		nodes int

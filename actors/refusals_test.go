@@ -18,7 +18,6 @@ import (
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
 	"railyard/internal/support/raced"
-	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -256,7 +255,6 @@ func TestSizeLimitsNameThemselves(t *testing.T) {
 }
 
 func TestAPeerGetsAtMost64Rails(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
 	skipUnderRaceDetector(t)
 	bubble.Test(t, func(t *testing.T) {
 		c := actorstest.New(t, 2, actorstest.Rails(65))

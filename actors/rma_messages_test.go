@@ -12,7 +12,6 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/endpoint"
-	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -86,7 +85,6 @@ func TestPendingIDIsRefused(t *testing.T) {
 
 // The first incarnation fails with some results in its mailbox and one operation in flight. The second uses the same IDs.
 func TestRestartedActorSeesOneDoneForEachID(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
 	for name, mailbox := range map[string]actor.MailboxProducer{
 		"default": actor.Unbounded(), "bounded": actor.Bounded(4), "batching": actors.Mailbox(),
 	} {

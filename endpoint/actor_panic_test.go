@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/endpoint/session"
-	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rail/railtest"
 	"railyard/rma"
@@ -111,7 +110,6 @@ func exerciseActor(bd *bed, mine, theirs *chores) {
 // Whichever message it was handling, a panic in the endpoint actor ends the session at both ends. Every open operation completes once,
 // the hosts are notified once, and the next session works.
 func TestPanicInEndpointActorEndsItsSession(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
 	for _, at := range []string{
 		"*endpoint.startOp", "*endpoint.cancelOp", "*endpoint.abandonOp",
 		"*endpoint.railsChanged", "*rail.Joined", "*rail.Broke",

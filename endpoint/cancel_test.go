@@ -8,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -143,7 +142,6 @@ func TestCancelByContextReturnsWithinCancelWait(t *testing.T) {
 
 // Revoke is local. It does not wait for the peer, and data that is still in the network never lands.
 func TestRevokeWithoutAnyRailBlocksLateWrites(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
 	overKinds(t, func(t *testing.T, kind string) {
 		for _, outage := range outages {
 			runOver(t, kind, outage.name, func(t *testing.T) {

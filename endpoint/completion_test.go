@@ -11,14 +11,12 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rma"
 )
 
 // Even while rails break, a put completes only when all its bytes are visible, and writes nothing afterwards.
 func TestPutCompletesWhenVisible(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
 	allKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
 		bd := newBed(t, kind, bedSpec{rails: 3})

@@ -19,7 +19,6 @@ import (
 
 // A rail that fails at any moment loses and duplicates nothing. The application sees only events.
 func TestRailFailureIsOnlyAnEvent(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
 	allKinds(t, func(t *testing.T, kind string) {
 		rnd := seeded(t)
 		bd := newBed(t, kind, bedSpec{rails: 3, both: withoutBackoff(t)})

@@ -84,7 +84,6 @@ func faultOnce(t *testing.T, bd *bed, d damage, role string) {
 }
 
 func TestBadMemoryFailsOneOperation(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
 	overKinds(t, func(t *testing.T, kind string) {
 		for _, checksums := range []bool{false, true} {
 			runOver(t, kind, fmt.Sprint("checksums=", checksums), func(t *testing.T) {

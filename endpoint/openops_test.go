@@ -8,13 +8,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/endpoint/session"
-	"railyard/internal/support/testenv"
 )
 
 // In whatever order operations complete, the list holds the open ones in order and its ring stays proportional in size, also when the
 // positions wrap around.
 func TestOpenOpsKeepsOrderWhateverCompletesFirst(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, first := range []uint32{0, math.MaxUint32 - 500} {
 		l := openOps{first: first}

@@ -202,7 +202,6 @@ func TestSilentPeerFailsAllOpenWorkOnce(t *testing.T) {
 
 // A peer restarts at the same address. Its new incarnation ends the old session, and the next one works.
 func TestPeerRestartBeginsANewSession(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
 	allKinds(t, func(t *testing.T, kind string) {
 		bd := newBed(t, kind, bedSpec{})
 		old := bd.b.register(t, 8, rma.RemoteWrite)

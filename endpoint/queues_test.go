@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -73,7 +72,6 @@ func (m *mixedLoad) measure(d time.Duration) (latency time.Duration, rate float6
 
 // Small operations wait behind little bulk, and the bulk still fills the rails, however long or slow they are.
 func TestQueuesAreShortAndRailsFull(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
 	for _, c := range []struct {
 		rate           int
 		trip, queueing time.Duration

@@ -13,7 +13,6 @@ import (
 
 	"railyard/internal/base/shutdown"
 	"railyard/internal/bridge/hostapi"
-	"railyard/internal/support/testenv"
 	"railyard/rail/railtest"
 	"railyard/rma"
 )
@@ -81,7 +80,6 @@ func TestShutdownBeforeTheFirstDialSucceeds(t *testing.T) {
 // With a delay of 200 ms, finding the peer and joining two rails takes seconds. Either node, or both, may shut down at any moment of
 // that.
 func TestShutdownDuringHandshakes(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
 	t.Parallel()
 	moments := fewer(40)
 	for _, who := range []string{"dialer", "acceptor", "both"} {

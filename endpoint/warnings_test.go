@@ -13,7 +13,6 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"railyard/internal/base/loglimit"
-	"railyard/internal/support/testenv"
 	"railyard/rail"
 )
 
@@ -105,7 +104,6 @@ func TestNodeLimitsItsLog(t *testing.T) {
 
 // A node that shuts down right after Connect interrupts the handshakes of its other rails.
 func TestShutdownDuringHandshakesCausesNoWarning(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
 	g := newGround(t, rail.KindTCP, 4)
 	logs, observe := observed()
 	server := launch(t, g, g.far, observe)

@@ -222,7 +222,6 @@ func TestAMemberBecomesLiveAmongVersionsThatItCannotKeepUpWith(t *testing.T) {
 }
 
 func TestTheChainRemembersIsolationUntilItEnds(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
 	inWorld(t, 5, func(t *testing.T, w *world) {
 		size := 2 << 20
 		w.limit(5, 10*rate)

@@ -33,7 +33,6 @@ type server struct {
 }
 
 func newServer(t *testing.T) *server {
-	testenv.SkipBelow(t, testenv.Plain)
 	testenv.ParallelUnlessRaced(t)
 	return &server{site: newSite(t)}
 }

@@ -229,8 +229,8 @@ func TestSoak(t *testing.T) {
 		runFaultyNode(t, peer)
 		return
 	}
-	if testing.Short() || runtime.GOOS != "linux" {
-		t.Skip("it takes seconds, and needs the address 127.0.0.2")
+	if runtime.GOOS != "linux" {
+		t.Skip("it needs the address 127.0.0.2")
 	}
 	s, end := startSoak(t)
 	counters, echoer := []*actor.PID{s.spawn("counter"), s.spawn("counter")}, s.spawn("notes")

@@ -44,10 +44,7 @@ func TestTable(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)
 	manual := readManual(t)
 	for _, p := range places {
-		for i, c := range columns {
-			if testing.Short() && i > 0 {
-				break
-			}
+		for _, c := range columns {
 			t.Run(p.name+"/"+c.name, func(t *testing.T) {
 				e := manual[p.entry]
 				if os.Getenv(cellVariable) == t.Name() {

@@ -13,7 +13,6 @@ import (
 
 	"railyard/examples/replicator/replica"
 	"railyard/examples/replicator/store"
-	"railyard/internal/support/testenv"
 )
 
 func TestForgottenNew(t *testing.T) { virtually(t, testForgottenNew) }
@@ -106,7 +105,6 @@ func (h *host) image() []byte {
 
 // A write is on two of three disks. One of them loses it, and the other is away: the remaining two must not serve.
 func TestCopyThatLostDataDoesNotVouch(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
 	t.Parallel()
 	for name, restart := range map[string]func(h *host, backup string){
 		"emptied and started as new": func(h *host, _ string) {

@@ -8,8 +8,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"railyard/internal/support/testenv"
 )
 
 // version1 loads a store that v0.1.0 wrote: an adopted image, checkpointed records, and 4 more in the log when it was killed.
@@ -33,7 +31,6 @@ func fixture(t *testing.T, path string) (d *testDisk, image []byte) {
 }
 
 func TestMigrationSurvivesPowerLossAtEveryStep(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Plain)
 	for step, finished := 0, false; !finished; step++ {
 		for seed := range uint64(4) {
 			d, want := version1(t)

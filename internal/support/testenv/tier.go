@@ -10,10 +10,8 @@ import (
 type Tier int
 
 const (
-	// Short is go test -short.
-	Short Tier = iota
 	// Plain is go test without further settings.
-	Plain
+	Plain Tier = iota
 	// Merge is RAILYARD_TIER=merge, which .ci/run sets. It adds slow tests.
 	Merge
 	// Release is RAILYARD_TIER=release, which .ci/run --long sets, or RAILYARD_FULL=1 alone. It adds the slowest tests, and those that
@@ -29,20 +27,18 @@ func AtLeast(t testing.TB, tier Tier) bool {
 	switch {
 	case !known:
 		t.Fatalf("RAILYARD_TIER is %q, want merge or release", name)
-	case testing.Short():
-		current = Short
 	case name == "" && os.Getenv("RAILYARD_FULL") == "1":
 		current = Release
 	}
 	return current >= tier
 }
 
-// SkipBelow skips a test unless this run includes a tier. Without -short, a test that -run selects is never skipped.
+// SkipBelow skips a test unless this run includes a tier. A test that -run selects is never skipped.
 func SkipBelow(t testing.TB, tier Tier) {
 	t.Helper()
-	selected := !testing.Short() && flag.Lookup("test.run").Value.String() != ""
+	selected := flag.Lookup("test.run").Value.String() != ""
 	if !AtLeast(t, tier) && !selected {
-		how := [...]string{Plain: "without -short", Merge: "with RAILYARD_TIER=merge", Release: "with RAILYARD_TIER=release"}
+		how := [...]string{Merge: "with RAILYARD_TIER=merge", Release: "with RAILYARD_TIER=release"}
 		t.Skip("runs " + how[tier])
 	}
 }

@@ -20,12 +20,11 @@ func TestEachTierIncludesTheLowerOnes(t *testing.T) {
 		return
 	}
 	for _, c := range []struct{ env, flag, want string }{
-		{"RAILYARD_TIER=release", "-test.short", "0"},
-		{"RAILYARD_TIER=", "-test.run=", "01"},
-		{"RAILYARD_TIER=merge", "-test.run=", "012"},
-		{"RAILYARD_TIER=release", "-test.run=", "0123"},
-		{"RAILYARD_FULL=1", "-test.run=", "0123"},
-		{"RAILYARD_TIER=", "-test.run=Tier", "0123"},
+		{"RAILYARD_TIER=", "-test.run=", "0"},
+		{"RAILYARD_TIER=merge", "-test.run=", "01"},
+		{"RAILYARD_TIER=release", "-test.run=", "012"},
+		{"RAILYARD_FULL=1", "-test.run=", "012"},
+		{"RAILYARD_TIER=", "-test.run=Tier", "012"},
 		{"RAILYARD_TIER=unknown", "-test.run=", ""},
 	} {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", c.flag)
