@@ -63,10 +63,11 @@ func TestDecodingIsBoundedForAllPeersTogether(t *testing.T) {
 	for size, kept := range map[int]time.Duration{33 << 10: 20 * time.Millisecond, 257 << 10: 52 * time.Millisecond} {
 		withImporters(t, clients, func(t *testing.T, c *actorstest.Cluster, codec *documentCodec) {
 			cpus := runtime.GOMAXPROCS(0) // the bubble may have lowered it
+			began := time.Now()           // with many CPUs, the sends wait for credit
 			for i := range clients * cpus {
 				c.Node(1+i%clients).System.Root.Send(serving(c.Node(0), respond), make(document, size))
 			}
-			time.Sleep(kept)
+			time.Sleep(kept - time.Since(began))
 			most, _ := codec.calls()
 			require.Equal(t, 2*cpus, most)
 			time.Sleep(900 * time.Millisecond)

@@ -59,7 +59,7 @@ func TestRemovingADeadMemberEndsItsSession(t *testing.T) {
 				require.ErrorContains(t, request.Wait(), "removed")
 				require.LessOrEqual(t, time.Since(began), max(0, time.Second-detection))
 				time.Sleep(time.Second)
-				require.Equal(t, []string{grain.Address}, c.Node(0).Snapshot().LostPeers)
+				require.Empty(t, c.Node(0).Snapshot().LostPeers, "nobody expects a removed member back")
 			})
 		})
 	}
