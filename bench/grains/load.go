@@ -22,22 +22,30 @@ import (
 
 const (
 	members  = 3
-	liveHeap = 64 << 20
+	liveHeap = 256 << 20
 )
+
+// ballast returns what brings the live heap to liveHeap. Protoactor's queues alone take 100 MiB, which would spare it most collections.
+func ballast() []byte {
+	var heap runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&heap)
+	defer runtime.GC()
+	return cell.Touched(max(0, liveHeap-int(heap.HeapAlloc)))
+}
 
 // serve runs one member, until its input ends.
 func serve() error {
-	defer runtime.KeepAlive(cell.Touched(liveHeap))
 	if _, _, err := start(flag.Args(), *member); err != nil {
 		return err
 	}
+	defer runtime.KeepAlive(ballast())
 	_, err := io.Copy(io.Discard, os.Stdin)
 	return err
 }
 
 // call starts the cluster, measures it from its first member, and prints the rates.
 func call() error {
-	defer runtime.KeepAlive(cell.Touched(liveHeap))
 	free, err := ports.Free(members)
 	if err != nil {
 		return err
@@ -63,11 +71,15 @@ func call() error {
 		}
 	}
 	time.Sleep(time.Second) // for the other members' views
+	defer runtime.KeepAlive(ballast())
 	var r rates
 	if r.First, err = rate("first", ask, *grains); err != nil {
 		return err
 	}
-	if r.Running, err = rate("running", ask, 4**grains); err != nil {
+	if _, err = rate("warm-up", ask, 4**grains); err != nil {
+		return err
+	}
+	if r.Running, err = rate("running", ask, 8**grains); err != nil {
 		return err
 	}
 	return json.NewEncoder(os.Stdout).Encode(r)

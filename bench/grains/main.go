@@ -1,9 +1,10 @@
 // Command grains measures calls of 200 bytes to the grains of a cluster of three members, on Railyard and on protoactor's remote with
-// disthash. The callers are on one member, and call every grain once, which starts it, and then four more times.
+// disthash. The callers are on one member, and call every grain once, which starts it, and then twelve more times.
+// The first four of those are a warm-up.
 //
 //	go run -C bench ./grains [--callers 64] [--grains 30000] [--apart] [--rounds 7] [--profile DIR]
 //
-// Each measurement has fresh processes with 64 MiB of live heap, and the contenders take turns. A ratio is the median of the rounds.
+// Each measurement has fresh processes with 256 MiB of live heap, and the contenders take turns. A ratio is the median of the rounds.
 package main
 
 import (

@@ -19,6 +19,7 @@ var (
 
 func serverRows() []bars.Row {
 	local := bars.With(put4M, func(s *cell.Spec) { s.Local = true })
+	deadline := bars.With(call, func(s *cell.Spec) { s.Deadline = 5 * time.Second })
 	return slices.Concat(
 		behindRows("", "4 MiB puts", "", 4<<20),
 		behindRows(", gets", "", cell.Get, 4<<20),
@@ -34,6 +35,7 @@ func serverRows() []bars.Row {
 			row("call x64", call, bars.Rate,
 				bars.Figure(proto, call).Published("`Ask`, 200 B, 64 callers, with `actors.Mailbox`", remote),
 				bars.AtLeast(1.4, rpc, call).Aiming(2)),
+			row("deadline x64", deadline, bars.Rate, bars.Figure(proto, call), bars.Figure(ours, call)),
 			row("local4m", local, bars.Bandwidth, bars.AtLeast(1.9, raw, local).Aiming(3).
 				Published("`Put`, 4 MiB, over shared memory", "a Unix socket")),
 		})

@@ -121,6 +121,11 @@ func ActorCalls(s cell.Setup, ask Asker) (func() error, error) {
 	return Calls(s, func(text string) func(context.Context) (string, error) {
 		request := wrapperspb.String(text)
 		return func(ctx context.Context) (string, error) {
+			if s.Spec.Deadline > 0 {
+				var cancel context.CancelFunc
+				ctx, cancel = context.WithTimeout(ctx, s.Spec.Deadline)
+				defer cancel()
+			}
 			reply, err := ask(ctx, pids[rand.IntN(population)], request)
 			echoed, _ := reply.(*wrapperspb.StringValue)
 			return echoed.GetValue(), err

@@ -67,6 +67,8 @@ type Spec struct {
 	Clients int `json:"clients,omitempty"`
 	// Pause is the mean time between a caller's requests.
 	Pause time.Duration `json:"pause,omitempty"`
+	// Deadline, if not 0, gives each call of the load Call a context of its own with that timeout.
+	Deadline time.Duration `json:"deadline,omitempty"`
 	// OwnTCP gives each caller of Request a plain TCP connection, while the puts beside them stay on the rails.
 	OwnTCP bool `json:"own_tcp,omitempty"`
 	// Local uses a contender's transport for one host: shared memory beside the rails, or a Unix socket.
@@ -121,6 +123,9 @@ func (s Spec) String() string {
 		if part.n > 0 {
 			fmt.Fprintf(&b, part.format, part.n)
 		}
+	}
+	if s.Deadline > 0 {
+		b.WriteString(", with a deadline")
 	}
 	if s.TLS {
 		b.WriteString(", TLS")
