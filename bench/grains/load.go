@@ -31,7 +31,7 @@ func ballast() []byte {
 	runtime.GC()
 	runtime.ReadMemStats(&heap)
 	defer runtime.GC()
-	return cell.Touched(max(0, liveHeap-int(heap.HeapAlloc)))
+	return cell.Touched(max(0, liveHeap-int64(heap.HeapAlloc)))
 }
 
 // serve runs one member, until its input ends.
