@@ -34,13 +34,13 @@ func (e *Endpoint) enterGate(ctx context.Context, class dialgate.Class) (leave f
 	return e.m.gate.Enter(ctx, r)
 }
 
-// excusePause is the longest time between two looks at the socket of an excused connection.
-const excusePause = 250 * time.Millisecond
+// latePeerPause is the longest time between two looks at the socket of a connection whose silence lateness explains.
+const latePeerPause = 250 * time.Millisecond
 
-// awaitExcuse holds a candidate back while a late process explains the silence of its rail's connection (rule 6). It could not replace
+// awaitLatePeer holds a candidate back while a late process explains the silence of its rail's connection (rule 6). It could not replace
 // that yet, and its handshake would make the process later still.
-func (e *Endpoint) awaitExcuse(ctx context.Context, id wire.RailID) error {
-	for pause := e.m.beat(); ; pause = min(2*pause, excusePause) {
+func (e *Endpoint) awaitLatePeer(ctx context.Context, id wire.RailID) error {
+	for pause := e.m.beat(); ; pause = min(2*pause, latePeerPause) {
 		var suspect *session.Generation
 		e.inspect(func() {
 			if g := e.s.Lane(id).Current(); g != nil && g.Suspect() {

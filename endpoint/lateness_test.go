@@ -101,7 +101,7 @@ func TestALateProcessKeepsItsRails(t *testing.T) {
 	}
 }
 
-func TestLatenessExcusesOnlyAWorkingPathAndNotForLong(t *testing.T) {
+func TestLatenessSparesOnlyAWorkingPathAndNotForLong(t *testing.T) {
 	const ms = time.Millisecond
 	for name, c := range map[string]struct {
 		proxied              bool

@@ -37,9 +37,9 @@ func (p *plan) observe(in *incarnation, have int) {
 	}
 	share := max(p.origin.rate, 1) / float64(readers)
 	if have >= available { // it takes all that there is
-		r.debt = 0
+		r.lag = 0
 	} else {
-		r.debt = max(r.debt+slowShare*elapsed.Seconds()-float64(gained)/share, 0)
+		r.lag = max(r.lag+slowShare*elapsed.Seconds()-float64(gained)/share, 0)
 	}
 	p.judge(r, share, now)
 }
@@ -57,7 +57,7 @@ func (p *plan) readers(r *relay) (n int) {
 // judge blames or acquits the link to a node, if there is enough evidence. The link should carry share bytes per second.
 func (p *plan) judge(r *relay, share float64, now time.Time) {
 	patience := p.patience.Seconds()
-	if r.debt > patience+min(2*usualPiece/share, 1) { // progress shows a piece at a time
+	if r.lag > patience+min(2*usualPiece/share, 1) { // progress shows a piece at a time
 		p.blame(r, now)
 		return
 	}
@@ -96,7 +96,7 @@ func (r *relay) acquit(source *relay) {
 func (r *relay) resetLink(now time.Time) {
 	r.base = r.have
 	r.since = now
-	r.debt = 0
+	r.lag = 0
 }
 
 // blame moves one end of a slow link. The receiver is at fault if the source that it has accused before has turned out to be fast, or if it

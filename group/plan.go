@@ -40,10 +40,10 @@ type relay struct {
 	members []*incarnation // those that have the version, or are getting it
 	source  *relay         // nil: the origin
 	peer    hostID         // the source that its place gives it
-	// It had have bytes when it was last seen, and base when its link changed or was blamed, at since. It is now debt seconds behind.
+	// It had have bytes when it was last seen, and base when its link changed or was blamed, at since. It is now lag seconds behind.
 	have, base  int
 	seen, since time.Time
-	debt        float64
+	lag         float64
 	prompt      bool // its link has been acquitted, so it does not explain a follower's delay
 	reconnected bool // it has reached its peer since it stalled
 	reputation

@@ -60,8 +60,8 @@ func (l *lookup) divertTopologies() error {
 	return nil
 }
 
-// delayFarewell keeps the gossip that this member has left, with which the cluster's Shutdown begins, until its grains have stopped. The
-// other members would drop it from their next topology.
+// delayFarewell holds back one message until this member's grains have stopped. The cluster's Shutdown begins by gossiping that the
+// member has left, which would make the others start its grains while they still run here.
 func (l *lookup) delayFarewell(send actor.SenderFunc) actor.SenderFunc {
 	return func(c actor.SenderContext, to *actor.PID, envelope *actor.MessageEnvelope) {
 		if set, ok := envelope.Message.(*cluster.SetGossipState); !ok || set.GossipStateKey != cluster.GracefullyLeftKey {

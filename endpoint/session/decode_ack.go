@@ -11,8 +11,8 @@ import (
 )
 
 // With feature.DecodeAcks, a large message that is slow to decode holds up no reader (rule 12). Its sender asks for a decode ack, and
-// treats the message as incomplete until that arrives. The receiver acknowledges the frames at once, and leaves the message to a courier
-// (courier.go).
+// treats the message as incomplete until that arrives. The receiver acknowledges the frames at once, and leaves the message to a decode
+// queue (decode_queue.go).
 //
 // A decode ack is a system message with the number of the message's operation. One more byte says that the message is declined, and will
 // never be delivered.
@@ -29,10 +29,10 @@ const (
 // askForDecodeAck precedes the encoding of the placeholder.
 func (o *Op) askForDecodeAck(s *Session) {
 	m := o.message()
-	if s.couriers.owner == nil || m.placeholder.system || !s.Has(feature.DecodeAcks) {
+	if s.decodeQueues.owner == nil || m.placeholder.system || !s.Has(feature.DecodeAcks) {
 		return
 	}
-	if s.couriers.owner.SlowToDecode(m.placeholder.typ.String(), o.Data, s.channels.rails() > 1) {
+	if s.decodeQueues.owner.SlowToDecode(m.placeholder.typ.String(), o.Data, s.channels.rails() > 1) {
 		m.decodeAck = decodeAckAwaited
 		o.frames++
 	}

@@ -109,7 +109,7 @@ func Resumed(now, limit time.Duration) time.Duration { return now - max(limit-re
 // Still reports whether the session is closed and none of its I/O or deliveries is in progress, so that it can apply nothing more.
 // The next session with the same node must not begin before that (rule 8).
 func (s *Session) Still() bool {
-	if s.closed == nil || s.couriers.running > 0 {
+	if s.closed == nil || s.decodeQueues.running > 0 {
 		return false
 	}
 	for g := range s.lanes.generations() {

@@ -61,8 +61,8 @@ func (g *Generation) witnessLateness() time.Duration {
 	return least
 }
 
-// excusedBy reports whether a process with the given lateness explains a suspect's silence, or this end has yet to ask or to read.
-func (g *Generation) excusedBy(lateness time.Duration) bool {
+// explainedBy reports whether a process with the given lateness explains a suspect's silence, or this end has yet to ask or to read.
+func (g *Generation) explainedBy(lateness time.Duration) bool {
 	now := g.s.now
 	if now-g.suspicion.silentSince >= maxLateness {
 		return false
@@ -77,14 +77,14 @@ func (g *Generation) excusedBy(lateness time.Duration) bool {
 // Excused reports whether a late process explains a suspect connection's silence, so that a candidate must not replace it yet (rule 6).
 // greeting is the time that the peer took to answer the candidate's handshake, or 0, and is a sample of how late the peer's process is.
 // One answer may be prompt by luck, so the sample counts as at least Config.StallWait. The owner calls ReportSocket first, since only a
-// path that is known to work is excused.
+// path that is known to work is spared.
 func (g *Generation) Excused(now, greeting time.Duration) bool {
 	g.s.now = now
 	worst := max(greeting-g.health.late.distance(), g.s.cfg.StallWait)
 	for each := range g.s.lanes.live() {
 		worst = max(worst, each.health.late.peak-each.health.late.distance())
 	}
-	return g.Suspect() && g.excusedBy(worst)
+	return g.Suspect() && g.explainedBy(worst)
 }
 
 // noteDelivering records that a reader of this connection is busy, and has made no progress since the given time. It reports whether that

@@ -141,11 +141,11 @@ const (
 //
 // Invariant: unconfirmed is len(ids) plus the operations in unacknowledged Forget frames, until the session is closed.
 type forgetQueue struct {
-	s           *Session
-	ids         []wire.OpID
-	deadline    time.Duration // when ids is sent at the latest; 0: no timer runs
-	setback     time.Duration // see setback.go
-	unconfirmed int
+	s             *Session
+	ids           []wire.OpID
+	deadline      time.Duration // when ids is sent at the latest; 0: no timer runs
+	recallBackoff time.Duration // see recall_backoff.go
+	unconfirmed   int
 }
 
 func (q *forgetQueue) add(id wire.OpID) {
@@ -166,7 +166,7 @@ func (q *forgetQueue) noteExtra() { q.unconfirmed++ }
 // ack records that the peer has forgotten n operations.
 func (q *forgetQueue) ack(n int) {
 	q.unconfirmed -= n
-	q.setback = 0
+	q.recallBackoff = 0
 }
 
 // requeue takes back the operations of a Forget that the peer did not apply.

@@ -221,7 +221,7 @@ func (t *operations) dropFrame(o *Op) {
 
 // ackFrame accounts for an acknowledged frame, and ends the operation if that was its last. A get ends with its result instead.
 func (t *operations) ackFrame(o *Op) {
-	o.clearSetback()
+	o.clearRecallBackoff()
 	t.dropFrame(o)
 	if o.Kind == LargeMessage {
 		t.s.large.noteAcked(o)

@@ -13,14 +13,14 @@ func (t *standstill) hear(s *Session) {
 	silent := s.now-t.heardAt > minAckSlack
 	t.heardAt = s.now
 	if silent && (s.missedDeadline() || s.allUnanswered()) {
-		s.lanes.excuseDelays()
+		s.lanes.discountDelays()
 	}
 }
 
 // tick precedes the handling of deadlines, which may come before the first read.
 func (t *standstill) tick(s *Session) {
 	if s.now-t.heardAt > minAckSlack && s.missedDeadline() {
-		s.lanes.excuseDelays()
+		s.lanes.discountDelays()
 	}
 }
 
@@ -53,8 +53,8 @@ func (g *Generation) unanswered() bool {
 	return since != 0 && g.s.now-since > explained
 }
 
-// excuseDelays keeps the delay of what is in flight from counting against its rail.
-func (t *laneSet) excuseDelays() {
+// discountDelays keeps the delay of what is in flight from counting against its rail.
+func (t *laneSet) discountDelays() {
 	for g := range t.live() {
 		if g.out.inFlight > 0 {
 			g.lane.path.ProcessPaused()

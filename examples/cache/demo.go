@@ -36,14 +36,14 @@ func runDemo(ctx context.Context) error {
 	if err := d.underLoad(ctx, d.cutRail, d.killMember); err != nil {
 		return err
 	}
-	if err := errors.Join(l.each(ctx, l.set), l.each(ctx, l.get)); err != nil { // without excuses: the lost keys work again
+	if err := errors.Join(l.each(ctx, l.set), l.each(ctx, l.get)); err != nil { // no error is tolerated: the lost keys work again
 		return err
 	}
 	if err := d.stop(); err != nil {
 		return err
 	}
 	fmt.Printf("passed: %d sets and %d gets of %d MiB, no wrong value; %d misses or errors, all on the killed member's keys\n",
-		l.sets.Load(), l.gets.Load(), l.bytes.Load()>>20, l.excusals.Load())
+		l.sets.Load(), l.gets.Load(), l.bytes.Load()>>20, l.tolerated.Load())
 	return nil
 }
 

@@ -50,14 +50,14 @@ func (r *record) value(version uint64) []byte {
 	return value
 }
 
-// errWrongValue is never excused.
+// errWrongValue is never tolerated.
 var errWrongValue = errors.New("wrong value")
 
 // load sets and gets keys, and checks every byte that it gets.
 type load struct {
-	store                       store
-	records                     [keyCount]record
-	sets, gets, bytes, excusals atomic.Int64
+	store                        store
+	records                      [keyCount]record
+	sets, gets, bytes, tolerated atomic.Int64
 }
 
 func newLoad(s store) *load {
@@ -107,7 +107,7 @@ func (l *load) get(ctx context.Context, r *record) error {
 	return nil
 }
 
-// work runs random operations until stop is set, or one fails without an excuse. Every key must have been set before.
+// work runs random operations until stop is set, or one fails without a reason. Every key must have been set before.
 func (l *load) work(ctx context.Context, stop *atomic.Bool) error {
 	for !stop.Load() && ctx.Err() == nil {
 		r, operation := &l.records[rand.IntN(keyCount)], l.get
@@ -117,7 +117,7 @@ func (l *load) work(ctx context.Context, stop *atomic.Bool) error {
 		switch err := operation(ctx, r); {
 		case err == nil:
 		case r.doomed.Load() && !errors.Is(err, errWrongValue):
-			l.excusals.Add(1)
+			l.tolerated.Add(1)
 		default:
 			return err
 		}

@@ -90,7 +90,7 @@ func (c *Proxy) CutBusy(ctx context.Context, f Fault) CutResult {
 		caught := c.caught(5 * time.Millisecond)
 		over := ctx.Err() != nil
 		c.mu.Lock()
-		// What the stop held goes on where the cut does not hold it; nothing moves before the lock is given back.
+		// End the pause that caught the bytes. None moves before the lock is released, and by then any cut is in place.
 		c.holdLocked(before[ToTarget], before[ToSource])
 		if caught || over {
 			result := CutResult{At: at, InFlight: c.cutLocked(f)}

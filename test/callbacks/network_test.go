@@ -100,7 +100,7 @@ func connectAnew(from, to int) func(*world) error {
 // unlessFaulty returns err if the callback has no bug now, and has not panicked since the last call.
 func (w *world) unlessFaulty(err error) error {
 	runs := w.runs.Load()
-	if w.excused.Swap(runs) != runs {
+	if w.tolerated.Swap(runs) != runs {
 		return nil
 	}
 	return err

@@ -41,8 +41,8 @@ type world struct {
 	members [nodes]*cluster.Cluster
 
 	runs atomic.Int64 // of the callback, since it got its bug
-	// excused is runs at the latest call of unlessFaulty.
-	excused atomic.Int64
+	// tolerated is runs at the latest call of unlessFaulty.
+	tolerated atomic.Int64
 
 	mu    sync.Mutex
 	bug   func() // nil while the callback is correct

@@ -22,12 +22,12 @@ type comparison struct {
 	runs     int
 	cpu      time.Duration
 	suspects int
-	excused  map[intention][]string // the cells that have needed each entry
+	allowed  map[intention][]string // the cells that have needed each entry
 }
 
 func (b *batch) newComparison(release string) *comparison {
 	return &comparison{subject: b.subject, release: release, intended: intended, measure: b.measure,
-		known: make(map[program.Cell][]judge.Figures), excused: make(map[intention][]string)}
+		known: make(map[program.Cell][]judge.Figures), allowed: make(map[intention][]string)}
 }
 
 // judge returns a finding if each of the subject's runs of a cell is worse than each of the release's. Goroutines are scheduled anew in
@@ -48,9 +48,9 @@ func (c *comparison) judge(cell program.Cell, first judge.Figures) ([]judge.Find
 		if cell == plain {
 			c.known[plain] = theirs
 		}
-		worse, excused := c.closest(cell, ours, theirs)
+		worse, allowed := c.closest(cell, ours, theirs)
 		if worse == nil {
-			c.noteExcused(cell, excused)
+			c.noteAllowed(cell, allowed)
 			return nil, nil
 		}
 		if round == 0 {
@@ -76,7 +76,7 @@ func (c *comparison) run(cell program.Cell, release string) (judge.Figures, erro
 }
 
 // closest returns the differences of the pair of runs that has the fewest without an entry.
-func (c *comparison) closest(cell program.Cell, ours, theirs []judge.Figures) (worse, excused []judge.Difference) {
+func (c *comparison) closest(cell program.Cell, ours, theirs []judge.Figures) (worse, allowed []judge.Difference) {
 	for _, our := range ours {
 		for _, their := range theirs {
 			var with, without []judge.Difference
@@ -91,22 +91,22 @@ func (c *comparison) closest(cell program.Cell, ours, theirs []judge.Figures) (w
 				return nil, with
 			}
 			if worse == nil || len(without) < len(worse) {
-				worse, excused = without, with
+				worse, allowed = without, with
 			}
 		}
 	}
-	return worse, excused
+	return worse, allowed
 }
 
-// entry returns the index of the entry that excuses a difference, or -1.
+// entry returns the index of the entry that allows a difference, or -1.
 func (c *comparison) entry(cell program.Cell, d judge.Difference) int {
-	return slices.IndexFunc(c.intended, func(i intention) bool { return i.excuses(cell, d.Figure, c.release) })
+	return slices.IndexFunc(c.intended, func(i intention) bool { return i.allows(cell, d.Figure, c.release) })
 }
 
-func (c *comparison) noteExcused(cell program.Cell, differences []judge.Difference) {
+func (c *comparison) noteAllowed(cell program.Cell, differences []judge.Difference) {
 	for _, d := range differences {
 		i := c.intended[c.entry(cell, d)]
-		c.excused[i] = append(c.excused[i], cell.String())
+		c.allowed[i] = append(c.allowed[i], cell.String())
 		fmt.Printf("    %v is worse than on %s, as intended: %v\n", cell, c.release, d)
 	}
 }
@@ -117,7 +117,7 @@ func (c *comparison) printSummary() {
 		c.release, c.suspects, c.runs, c.cpu.Round(time.Second))
 	for _, i := range c.intended {
 		if i.release == c.release {
-			fmt.Printf("intended: %s in cells %v: %s\n", i.figure, c.excused[i], i.reason)
+			fmt.Printf("intended: %s in cells %v: %s\n", i.figure, c.allowed[i], i.reason)
 		}
 	}
 }

@@ -74,11 +74,11 @@ func TestCellThatIsWorseInChangingFiguresFails(t *testing.T) {
 	require.Len(t, findings(t, c, someCell, slow), 1)
 }
 
-func TestEntryExcusesOnlyWhatItNames(t *testing.T) {
+func TestEntryAllowsOnlyWhatItNames(t *testing.T) {
 	entry := intention{cells: "job/(killed|silent)/runs-on", figure: judge.Processed, release: "v1"}
 	c := scripted(always(slow), always(usual), entry)
 	require.Empty(t, findings(t, c, someCell, slow))
-	require.Equal(t, []string{someCell.String()}, c.excused[entry])
+	require.Equal(t, []string{someCell.String()}, c.allowed[entry])
 
 	found := findings(t, scripted(always(slowAndLossy), always(usual), entry), someCell, slowAndLossy)
 	require.Len(t, found, 1, "a second figure")
@@ -117,7 +117,7 @@ func TestEntriesNameCellsAReleaseAndAReason(t *testing.T) {
 	releases, err := listReleases("../..")
 	require.NoError(t, err)
 	for _, i := range intended {
-		require.True(t, slices.ContainsFunc(program.Table(), func(c program.Cell) bool { return i.excuses(c, i.figure, i.release) }), i)
+		require.True(t, slices.ContainsFunc(program.Table(), func(c program.Cell) bool { return i.allows(c, i.figure, i.release) }), i)
 		require.Equal(t, releases[len(releases)-1].name, i.release, "remove the entries of earlier releases")
 		require.NotEmpty(t, i.figure, i)
 		require.NotEmpty(t, i.reason, i)

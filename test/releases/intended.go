@@ -20,7 +20,7 @@ type intention struct {
 // intended lists the differences from the last release that do not fail the table.
 var intended []intention
 
-func (i intention) excuses(c program.Cell, figure judge.Figure, release string) bool {
+func (i intention) allows(c program.Cell, figure judge.Figure, release string) bool {
 	c.Past = program.NoPast
 	return i.figure == figure && i.release == release && regexp.MustCompile("^(?:"+i.cells+")$").MatchString(c.String())
 }

@@ -93,7 +93,7 @@ func run(ctx context.Context, verbose bool) (err error) {
 	}
 	t := tester{modfile: modfile, verbose: verbose}
 	failed, err := t.run(ctx, nil, packages...)
-	for try := 0; err != nil && try < repeats && excused(failed); try++ {
+	for try := 0; err != nil && try < repeats && tolerated(failed); try++ {
 		err = nil
 		for _, f := range flaky {
 			if !slices.Contains(failed, f.test) {
@@ -139,8 +139,8 @@ func failures(printed string) (names []string) {
 
 var failure = regexp.MustCompile(`(?m)^--- FAIL: (\S+)`)
 
-// excused: all that has failed may fail by protoactor's own fault.
-func excused(failed []string) bool {
+// tolerated reports whether all that has failed may fail by protoactor's own fault.
+func tolerated(failed []string) bool {
 	for _, name := range failed {
 		if !slices.ContainsFunc(flaky, func(f flake) bool { return f.test == name }) {
 			return false

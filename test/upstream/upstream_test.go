@@ -33,10 +33,10 @@ func TestPatchesFit(t *testing.T) {
 }
 
 // Only what is known to fail by itself is tried again.
-func TestExcuses(t *testing.T) {
+func TestOnlyKnownFailuresAreTolerated(t *testing.T) {
 	known := "--- FAIL: " + flaky[0].test + " (5.25s)\n"
 	require.Equal(t, []string{flaky[0].test}, failures("=== RUN\n"+known+"    --- FAIL: inside (0.00s)\nFAIL\n"))
-	require.True(t, excused(failures(known)))
-	require.False(t, excused(failures(known+"--- FAIL: TestOther (0.00s)\n")))
-	require.False(t, excused(failures("FAIL x [build failed]\n")))
+	require.True(t, tolerated(failures(known)))
+	require.False(t, tolerated(failures(known+"--- FAIL: TestOther (0.00s)\n")))
+	require.False(t, tolerated(failures("FAIL x [build failed]\n")))
 }

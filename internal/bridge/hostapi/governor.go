@@ -36,8 +36,8 @@ type Governor interface {
 	Phase() *shutdown.State
 	// OutlastsActors reports whether a target still takes notifications in shutdown.StoppingActors. It is called with an endpoint's lock.
 	OutlastsActors(target string) bool
-	// Debt says what a shutdown owes a message. It may be called with an endpoint's lock held.
-	Debt(Letter) Debt
+	// Pending returns how a shutdown treats a message that is still pending. It may be called with an endpoint's lock held.
+	Pending(Letter) Pending
 	// ShutdownWait returns how long a shutdown waits for an actor that has stalled. 0 means until that is stuck.
 	ShutdownWait() time.Duration
 	// ControlActors lists the ids for which senders reserve credit; a trailing * matches any suffix.
@@ -50,12 +50,12 @@ type Letter struct {
 	Payload              []byte
 }
 
-// Debt is what a shutdown owes a message.
-type Debt uint8
+// Pending is how a shutdown treats a message that is still pending.
+type Pending uint8
 
 const (
 	// NotOwed is a message that is not worth waiting for, such as gossip.
-	NotOwed Debt = iota
+	NotOwed Pending = iota
 	// OwedToSession is waited for. If the peer ends the session first, that is no error, since a caller or the peer itself learns of it.
 	OwedToSession
 	// Owed is waited for, and its loss is an error.

@@ -17,17 +17,17 @@ type Session interface {
 	// an earlier notification has yet to be delivered, and may be repeated.
 	RefuseNotifications(except func(target string) bool) (delivering bool)
 	// DeclineSlowMessages precedes this end's last call. It declines each message that asks for a decode ack, now or later, unless a
-	// courier has taken it.
+	// decode queue has taken it.
 	DeclineSlowMessages()
-	// DecodeQueues returns, for each target that has a courier, the number of the peer's newest large message to it.
+	// DecodeQueues returns, for each target that has a decode queue, the number of the peer's newest large message to it.
 	DecodeQueues() (newest map[string]uint64)
-	// Decoding counts the large messages with a number of at most upTo that the target's courier has yet to deliver. Each counts until the
-	// small ones behind it are delivered too.
+	// Decoding counts the large messages with a number of at most upTo that the target's decode queue has yet to deliver. Each counts until
+	// the small ones behind it are delivered too.
 	Decoding(target string, upTo uint64) (messages int)
 	// HandleDecodeAck takes the payload of a message to DecodeAckTarget.
 	HandleDecodeAck(now time.Duration, payload []byte)
-	// CouriersBehind reports whether the readers that got a delivery for CatchUpTarget have to wait.
-	CouriersBehind() bool
+	// DecodeQueuesBehind reports whether the readers that got a delivery for CatchUpTarget have to wait.
+	DecodeQueuesBehind() bool
 	// Undecoded returns how many of this end's messages have arrived and await a decode ack, and whether nothing else is in flight.
 	Undecoded() (messages int, only bool)
 	// AwaitsDecoding reports whether a put has not begun because earlier messages to the actor that it notifies await a decode ack.

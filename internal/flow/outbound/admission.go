@@ -120,8 +120,8 @@ func (o *Outbox) withinAnyShare(cost uint64) bool {
 	return 2*o.inUse()+cost <= min(o.s.PeerWindow()-o.reserve(), o.s.PeerWindowSize()+o.credit.borrowed)
 }
 
-// expedites reports whether the target's first queued message was accepted, and more than its sender waits for it: a flush, a fence,
-// a Terminated or a shutdown. Backpressure is too late for such a message, so it goes while the peer has memory.
+// expedites reports whether the target's first queued message was accepted, and holds up a flush, a fence, a Terminated or a
+// shutdown. Backpressure is too late for such a message, so it goes while the peer has memory.
 func (o *Outbox) expedites(target *Name) bool {
 	if !o.Waiting() {
 		return false

@@ -63,7 +63,7 @@ type Outbox struct {
 	priority priority
 	unacked  unacked
 	parking  turnover
-	excuses  excuses
+	reasons  reasons
 	chain    chain
 	full     uint64 // sends that found no credit
 	flushed  uint64 // the serial of the last entry that a flush has waited for

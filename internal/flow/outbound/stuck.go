@@ -23,8 +23,8 @@ type query struct {
 	gaveUp bool
 }
 
-// excuses holds when something other than a stuck actor last explained a lack of progress.
-type excuses struct {
+// reasons holds when something other than a stuck actor last explained a lack of progress.
+type reasons struct {
 	silentAt     time.Duration // the peer could not be heard
 	backloggedAt time.Duration // the rails were behind
 	movedAt      time.Duration // other actors at the peer processed messages
@@ -33,12 +33,12 @@ type excuses struct {
 
 // idleSince is stalledSince, less the time for which the target's node has waited for credit.
 func (o *Outbox) idleSince(now time.Duration, target string) time.Duration {
-	return o.excuses.blocked.discount(now, o.stalledSince(now, target))
+	return o.reasons.blocked.discount(now, o.stalledSince(now, target))
 }
 
 // stalledSince returns since when a target is known to have processed nothing. That is now if nothing has waited for it.
 func (o *Outbox) stalledSince(now time.Duration, target string) time.Duration {
-	x := &o.excuses
+	x := &o.reasons
 	if o.s.Silent() {
 		x.silentAt = now
 	}
@@ -56,7 +56,7 @@ func (o *Outbox) stalledSince(now time.Duration, target string) time.Duration {
 		if q.caughtUpAt <= since && o.unacked.counted == 0 {
 			q.caughtUpAt = now
 		}
-		if q.caughtUpAt > since { // the target has its messages, so later traffic to others is no excuse
+		if q.caughtUpAt > since { // the target has its messages, so later traffic to others is no reason
 			backloggedAt = min(backloggedAt, q.caughtUpAt)
 		}
 		if x.movedAt > since && heldByOthers(o.shortage(&q.head().target, q.head().cost)) {
@@ -91,7 +91,7 @@ func heldByOthers(why error) bool { return errors.Is(why, errMemory) || errors.I
 // noteReport records what a report says about its target's progress. processed is 0 in the answer to a query.
 func (o *Outbox) noteReport(now time.Duration, target string, processed uint64) {
 	if processed > 0 {
-		o.excuses.movedAt = now
+		o.reasons.movedAt = now
 		o.queues.progressed(now, target)
 		o.credit.noteProgress(now, target, o.resizable())
 		return
@@ -105,7 +105,7 @@ func (o *Outbox) noteReport(now time.Duration, target string, processed uint64) 
 	case !heldByOthers(why):
 		o.queues.progressed(now, target)
 	case errors.Is(why, errMemory) && !o.s.Has(feature.WaitChains): // the peer sends no Moving
-		o.excuses.movedAt = now
+		o.reasons.movedAt = now
 	}
 }
 

@@ -182,10 +182,10 @@ func (o *Outbox) HandleNotice(now time.Duration, payload []byte) (inquiry bool) 
 		o.chainAnswered(now, n.Size)
 		return false
 	case Blocked:
-		o.excuses.blocked.note(now)
+		o.reasons.blocked.note(now)
 		return false
 	case Moving:
-		o.excuses.movedAt = now
+		o.reasons.movedAt = now
 	case Control:
 		if len(w.control) < MaxControl+ownControl {
 			w.control = append(w.control, n.Actor)

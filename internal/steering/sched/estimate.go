@@ -49,8 +49,8 @@ type rateEstimate struct {
 	// it may, and burst that it has not. On a short path, they can differ by orders of magnitude.
 	latest, burst float64
 
-	// paused is set if the next Ack ends a pause of the path, and excused if one has been left out since the latest measurement.
-	paused, excused bool
+	// paused is set if the next Ack ends a pause of the path, and skipped if one has been left out since the latest measurement.
+	paused, skipped bool
 
 	// ackWait is for how long the latest Ack has queued on its way here, and startWait that of the Ack at which the sample began.
 	ackWait, startWait time.Duration
@@ -108,7 +108,7 @@ func (p *Path) sampleRate(now time.Duration, n, inFlight uint64, unqueued time.D
 
 // Paused records that the peer has confirmed a silence of the path. That says nothing about its capacity, so it is not measured. Pauses
 // that follow each other or come with packet loss are part of the rate.
-func (p *Path) Paused() { p.rate.paused = !p.rate.excused && !p.lossy() }
+func (p *Path) Paused() { p.rate.paused = !p.rate.skipped && !p.lossy() }
 
 // ProcessPaused records that either process has stood still while data was in flight. The sample that this has delayed still steers data,
 // but is no evidence against the path.
@@ -117,7 +117,7 @@ func (p *Path) ProcessPaused() { p.rate.processPaused = true }
 // skipPause restarts the measurements at the Ack that ends a pause, with so many bytes still in flight.
 func (p *Path) skipPause(now time.Duration, inFlight uint64) {
 	r := &p.rate
-	r.paused, r.excused = false, true
+	r.paused, r.skipped = false, true
 	r.since, r.busy, r.bytes, r.area = now, 0, 0, 0
 	p.mark, p.markedAt, p.timed = p.acked+inFlight, now, 0
 }
@@ -151,7 +151,7 @@ func (p *Path) applySample(sample float64, delayed bool) {
 	measuredAgain := queued && !r.probed
 	unsteady := p.lossy() && (queued || sample > r.value) // each stall refills a shaper, so a burst proves nothing
 	r.previous = r.value
-	r.excused = false
+	r.skipped = false
 	switch {
 	case r.limit && (measuredAgain || unsteady):
 		weight := busy / (busy + rateMemory.Seconds() + stallsAveraged*p.stall())

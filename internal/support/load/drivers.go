@@ -216,7 +216,7 @@ func (p *putter) start(place Place, data []byte, notify rma.Option) *rma.Op {
 func (p *putter) cancel(op *rma.Op) {
 	ctx, cancel := context.WithTimeout(context.Background(), p.side.config.CancelWait)
 	defer cancel()
-	if err := op.Cancel(ctx); err != nil && !p.side.excused(err) {
+	if err := op.Cancel(ctx); err != nil && !p.side.tolerated(err) {
 		p.side.Fault("a put could not be canceled: %v", err)
 	}
 }
@@ -244,7 +244,7 @@ func (p *putter) ended(id uint64, place Place, size int, err error) {
 		c.Canceled++
 	case errors.Is(err, rma.ErrRevoked):
 		c.Revoked++
-	case s.excused(err):
+	case s.tolerated(err):
 		c.Unknown++
 	default:
 		c.EndpointErrors++

@@ -13,8 +13,8 @@ import (
 // maxReported bounds what is remembered of one pair's reports.
 const maxReported = 1 << 16
 
-// excused tells whether an error is the other node's death, where that may happen.
-func (s *Side) excused(err error) bool {
+// tolerated reports whether an error is the other node's death, where that may happen.
+func (s *Side) tolerated(err error) bool {
 	return s.config.Mortal && (errors.Is(err, rma.ErrEndpointDown) || errors.Is(err, rma.ErrPeerRestarted) ||
 		errors.Is(err, rma.ErrOutcomeUnknown))
 }
@@ -27,7 +27,7 @@ func (s *Side) Undelivered(m *Numbered, cause error) {
 	if int(m.Pair) >= len(s.reported) {
 		return
 	}
-	if !s.excused(cause) {
+	if !s.tolerated(cause) {
 		s.counters.EndpointErrors++
 		s.noteLocked("message %d of pair %d came back: %v", m.Sequence, m.Pair, cause)
 	}

@@ -257,7 +257,7 @@ func TestLoadNoticesEachTrouble(t *testing.T) {
 	} {
 		t.Run(word, func(t *testing.T) {
 			t.Parallel()
-			// A revoke excuses whatever happens to its slot.
+			// After a revoke, anything may happen to its slot.
 			w := newWorld(t, func(c *Config) { c.RevokeShare = 0 })
 			sum, notes := w.run(time.Second, func() { harm(w) })
 			assert.Contains(t, fmt.Sprint(sum.Broken()), word, "%+v", sum)

@@ -115,11 +115,11 @@ func judgeBusy(holes []hole, trouble []trial.Trouble, cut func(address string) b
 		if t.Kind != "RailDown" {
 			continue
 		}
-		excused := false
+		explained := false
 		for _, h := range holes {
-			excused = excused || cut(t.Remote) && t.At >= h.cut && t.At <= h.over
+			explained = explained || cut(t.Remote) && t.At >= h.cut && t.At <= h.over
 		}
-		if !excused {
+		if !explained {
 			falsely++
 		}
 	}

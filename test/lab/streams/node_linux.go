@@ -26,8 +26,8 @@ const (
 	writeCommand nodeproc.Command[string, string] = "write"
 	// abandonCommand ends that node without waiting for its peer.
 	abandonCommand nodeproc.Command[nodeproc.None, nodeproc.None] = "abandon"
-	// excuseCommand tells the reader that the streams from an address may now fail.
-	excuseCommand nodeproc.Command[string, nodeproc.None] = "excuse"
+	// tolerateCommand tells the reader that the streams from an address may now fail.
+	tolerateCommand nodeproc.Command[string, nodeproc.None] = "tolerate"
 	// advanceCommand returns once every writer has made progress, and idleCommand once the abandoned nodes hold no huge pages.
 	advanceCommand nodeproc.Command[nodeproc.None, nodeproc.None] = "advance"
 	idleCommand    nodeproc.Command[nodeproc.None, nodeproc.None] = "idle"
@@ -54,7 +54,7 @@ type process struct {
 	config
 	reader    *actors.Node
 	checked   atomic.Uint64
-	excused   sync.Map // by address
+	tolerated sync.Map // by address
 	violation atomic.Pointer[error]
 
 	writer    *actors.Node
@@ -79,8 +79,8 @@ func serve(s *nodeproc.Server, c config) (address string, err error) {
 	abandonCommand.Handle(s, p.abandon)
 	advanceCommand.Handle(s, p.advance)
 	idleCommand.Handle(s, p.idle)
-	excuseCommand.Handle(s, func(address string) (nodeproc.None, error) {
-		p.excused.Store(address, true)
+	tolerateCommand.Handle(s, func(address string) (nodeproc.None, error) {
+		p.tolerated.Store(address, true)
 		return nodeproc.None{}, nil
 	})
 	tallyCommand.Handle(s, func(nodeproc.None) (tally, error) {
@@ -115,7 +115,7 @@ func (p *process) start(port int) (*actors.Node, error) {
 
 // judge records the error of a stream from the given node, unless it is expected.
 func (p *process) judge(writer string, err error) {
-	if _, excused := p.excused.Load(writer); errors.Is(err, errWrongData) || err != nil && !excused {
+	if _, tolerated := p.tolerated.Load(writer); errors.Is(err, errWrongData) || err != nil && !tolerated {
 		p.violation.CompareAndSwap(nil, &err)
 	}
 }
@@ -185,7 +185,7 @@ func (p *process) abandon(none nodeproc.None) (nodeproc.None, error) {
 		t.Sessions++
 		t.CopyReason = s.Streams.CopyReason
 	}
-	p.excused.Store(p.writer.Address(), true)
+	p.tolerated.Store(p.writer.Address(), true)
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Millisecond)
 	defer cancel()
 	_ = p.writer.Shutdown(ctx) // it reports the lost data

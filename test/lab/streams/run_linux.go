@@ -126,7 +126,7 @@ func (r *run) frozen(side lab.Side, meanwhile func() error) error {
 // abandon makes puts fail while the reader's sockets hold their pages. Before the reader goes on, the writer's process fills the same
 // addresses with other data. No reset reaches the reader, so it has no reason to distrust what it has.
 func (r *run) abandon(ctx context.Context) error {
-	if _, err := excuseCommand.Call(ctx, r.ends[lab.B], r.writer); err != nil {
+	if _, err := tolerateCommand.Call(ctx, r.ends[lab.B], r.writer); err != nil {
 		return err
 	}
 	if err := r.ends[lab.A].Pause(); err != nil {

@@ -20,7 +20,7 @@
 // Hosts whose ARP or reverse path settings make NICs depend on each other are not held to the count of paths or to the absence of alerts.
 // There, and with ECMP to an address on lo, check and drain may be more cautious than necessary, but never less.
 //
-// Time for which the nodes wait for a CPU is added to the 3 s, and excuses a failover. The summary says how often that was needed.
+// Time for which the nodes wait for a CPU is added to the 3 s, and explains a failover. The summary says how often that was needed.
 //
 // A seed fixes the network and the random choices, but not the timing. The nodes have default settings, except that they do not poll.
 //

@@ -97,7 +97,7 @@ type tally struct {
 	events, partitions, counted      int
 	unplugged, drained, refused      int
 	survived, critical, quiet, moves int
-	remeasured, excused              int
+	remeasured, explained            int
 	deaths, services                 int
 	worst                            time.Duration
 }
@@ -106,15 +106,15 @@ func (t *tally) add(u tally) {
 	*t = tally{t.events + u.events, t.partitions + u.partitions, t.counted + u.counted,
 		t.unplugged + u.unplugged, t.drained + u.drained, t.refused + u.refused,
 		t.survived + u.survived, t.critical + u.critical, t.quiet + u.quiet, t.moves + u.moves,
-		t.remeasured + u.remeasured, t.excused + u.excused, t.deaths + u.deaths, t.services + u.services, max(t.worst, u.worst)}
+		t.remeasured + u.remeasured, t.explained + u.explained, t.deaths + u.deaths, t.services + u.services, max(t.worst, u.worst)}
 }
 
 func (t tally) String() string {
 	return fmt.Sprintf("%d healthy sessions raised no alert; %d counter checks\n"+
 		"requests followed %d floating addresses that moved, %d whose owner died, and %d service addresses\n"+
 		"%d NICs unplugged, %d of them drained and %d refused; check was right that %d sessions survive and that %d do not\n"+
-		"%d drains were repeated because a rail counted as degraded; %d stalls and failovers were excused by waits for a CPU\n"+
+		"%d drains were repeated because a rail counted as degraded; %d stalls and failovers were explained by waits for a CPU\n"+
 		"%d random events, %d left no path; longest stall with a path %v",
 		t.quiet, t.counted, t.moves, t.deaths, t.services, t.unplugged, t.drained, t.refused, t.survived, t.critical,
-		t.remeasured, t.excused, t.events, t.partitions, t.worst.Round(time.Millisecond))
+		t.remeasured, t.explained, t.events, t.partitions, t.worst.Round(time.Millisecond))
 }

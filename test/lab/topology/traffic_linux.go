@@ -80,7 +80,7 @@ func (r *run) watch(pairs []*pair, hold time.Duration) (cut []*pair, err error) 
 				stall, flows, problem := r.awaitTraffic(p)
 				mu.Lock()
 				if stall > promise {
-					r.tally.excused++
+					r.tally.explained++
 				}
 				if r.tally.worst, err = max(r.tally.worst, stall), errors.Join(err, problem); !flows {
 					cut = append(cut, p)

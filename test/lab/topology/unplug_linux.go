@@ -225,7 +225,7 @@ func (r *run) judgeDrain(n *nic, result drainResult, pairs, cut []*pair, starved
 	case len(cut) > 0:
 		return fmt.Errorf("it was %s, and %v lost the last path", result, cut)
 	case len(trouble) > 0 && certain && starved > shortestTimeout:
-		r.tally.excused++
+		r.tally.explained++
 	case len(trouble) > 0 && certain:
 		return fmt.Errorf("it was %s, and caused a failover: %v", result, trouble)
 	case result == drained:

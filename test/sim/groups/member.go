@@ -180,7 +180,7 @@ func (l *ledger) enter(m *member, node *actors.Node) {
 	l.running[m] = node
 }
 
-// forget excuses the members of a node that is killed from stopping.
+// forget exempts the members of a node that is killed from stopping.
 func (l *ledger) forget(node *actors.Node) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -15,7 +15,7 @@ var healthMutants = []mutant{
 		h.answeredAt, h.movedAt = v.Heard, now
 	}
 «old»`}}},
-	{name: "busy-for-good", rule: "30", profile: "silence", bug: "a reader that has finished delivering still excuses its rail's silence",
+	{name: "busy-for-good", rule: "30", profile: "silence", bug: "a reader that has finished delivering still explains its rail's silence",
 		edits: []edit{{readFile, `	g.buf.returnBorrowed(s.cfg.ReadBuffers)
 `, `«old»	if «on» {
 		r.busyAt = s.now

@@ -150,7 +150,7 @@ func (e *endpoint) freeze(d time.Duration) {
 	w.tracef("%s freezes", e.n.name)
 	w.totals.Freezes++
 	e.frozenUntil, e.peer.frozenUntil = w.now+d, w.now+d
-	e.to.governor.excused += w.window
+	e.to.governor.allowance += w.window
 }
 
 func (e *endpoint) read(bytes []byte) {

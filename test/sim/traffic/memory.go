@@ -24,8 +24,8 @@ type governor struct {
 	due, replanDue bool
 	// held is what the actors have not processed, by the kind of session that it came from.
 	held struct{ live, departed, fixed uint64 }
-	// excused is the sum of the windows of peers that have been frozen, by which the budget may be exceeded.
-	excused uint64
+	// allowance is the sum of the windows of peers that have been frozen, by which the budget may be exceeded.
+	allowance uint64
 }
 
 func newGovernor(n *node) *governor {
@@ -159,7 +159,7 @@ func (g *governor) check(e *endpoint, a *actor, r *record) {
 			held -= min(held, other.held)
 		}
 	}
-	if held > g.limit+g.excused {
+	if held > g.limit+g.allowance {
 		n.w.failf("memory", "the actors of %s hold %d bytes of a budget of %d", n.name, held, g.limit)
 	}
 	if n.w.profile.name == "jobs" && a.held > g.limit/4*3 {

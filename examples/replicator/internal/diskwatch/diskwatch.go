@@ -15,7 +15,7 @@ const (
 	RetryPause = 200 * time.Millisecond
 
 	// A bad sector may fail a few reads until it is rewritten, which is no reason to give up on the disk. Each failure adds readCost to a
-	// debt that time pays off, and the disk counts as failing above readLimit. The time that a run of failing reads takes pays nothing,
+	// penalty that falls with time, and the disk counts as failing above readLimit. It does not fall during a run of failing reads,
 	// so the count does not depend on how slowly they fail.
 	readCost  = 250 * time.Millisecond
 	readLimit = 16 * readCost
@@ -32,12 +32,12 @@ const (
 type Watch struct {
 	Timeout time.Duration // the disk's deadline; with 0, reads are never too slow
 
-	mu       sync.Mutex
-	now      time.Duration // advanced by Poll only, so that the time for which the process was stopped is not blamed on the disk
-	began    starts
-	err      error // since the last Poll
-	readDebt time.Duration
-	failing  bool // the latest read has failed
+	mu          sync.Mutex
+	now         time.Duration // advanced by Poll only, so that the time for which the process was stopped is not blamed on the disk
+	began       starts
+	err         error // since the last Poll
+	readPenalty time.Duration
+	failing     bool // the latest read has failed
 
 	reads    int // in flight
 	requests starts
@@ -160,8 +160,8 @@ func (w *Watch) ReadFailed(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.failing = true
-	w.readDebt = min(w.readDebt+readCost, readLimit+readCost)
-	if w.readDebt > readLimit {
+	w.readPenalty = min(w.readPenalty+readCost, readLimit+readCost)
+	if w.readPenalty > readLimit {
 		w.err = fmt.Errorf("reads keep failing: %w", err)
 	}
 }
@@ -206,7 +206,7 @@ func (w *Watch) Poll(elapsed time.Duration) (delay time.Duration, err error) {
 	}
 	w.now += elapsed
 	if !w.failing || w.reads == 0 {
-		w.readDebt = max(0, w.readDebt-elapsed)
+		w.readPenalty = max(0, w.readPenalty-elapsed)
 	}
 	err, w.err = w.err, nil
 	return delay, err

@@ -27,7 +27,7 @@ type decodeAckState struct {
 
 	// The receiver.
 	arrived, delivered uint8
-	decoding           bool  // a courier has taken the next message
+	decoding           bool  // a decode queue has taken the next message
 	pending            uint8 // 1 + the message whose decode ack has yet to be sent, or 0
 	flooded            bool  // its own messages fill the line, for longer than any flush may take
 	lastCall           bool
@@ -79,7 +79,7 @@ func exploreDecodeAcks(w world, ends bool, limit int) explore.Result {
 				}
 			}
 			w.networkSteps(s, step)
-			w.courierSteps(s, step)
+			w.decodeQueueSteps(s, step)
 			step(ends && !s.closed, "the session ends", func(t *decodeAckState) { t.closed = true })
 			step(s.closed && !s.replaced && (!s.decoding || w.is("still-in-mid-decode")), "the next session begins",
 				func(t *decodeAckState) { t.replaced = true })
@@ -115,7 +115,7 @@ func (s *decodeAckState) holds() bool {
 	return s.pending != 0 || s.delivered < s.arrived && asksForDecodeAck(s.delivered)
 }
 
-// declineWaiting declines the messages that no courier has taken, once the last call is made.
+// declineWaiting declines the messages that no decode queue has taken, once the last call is made.
 func (w world) declineWaiting(s *decodeAckState) {
 	for i := s.delivered; i < s.arrived && s.lastCall && !w.is("nothing-is-declined"); i++ {
 		if asksForDecodeAck(i) && s.answers[i] == unanswered && (i > s.delivered || !s.decoding) {
@@ -124,15 +124,15 @@ func (w world) declineWaiting(s *decodeAckState) {
 	}
 }
 
-func (w world) courierSteps(s *decodeAckState, step stepper) {
+func (w world) decodeQueueSteps(s *decodeAckState, step stepper) {
 	waiting := s.delivered < s.arrived && !s.decoding && !s.closed
 	small := waiting && !asksForDecodeAck(s.delivered)
 	takesMore := !s.lastCall || w.is("nothing-is-declined") || w.is("declined-and-delivered")
-	step(waiting && !small && s.pending == 0 && takesMore, "a courier begins to decode", func(t *decodeAckState) {
+	step(waiting && !small && s.pending == 0 && takesMore, "a decode queue begins to decode", func(t *decodeAckState) {
 		t.decoding = true
 		t.beganLate = t.lastCall && !w.is("declined-and-delivered")
 	})
-	step(s.decoding, "the courier delivers", func(t *decodeAckState) {
+	step(s.decoding, "the decode queue delivers", func(t *decodeAckState) {
 		t.decoding = false
 		t.delivered++
 		t.pending = t.delivered

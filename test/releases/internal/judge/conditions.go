@@ -66,7 +66,7 @@ func (r *run) interruptions(p pair) []span {
 }
 
 // crowded returns the times in which backlogs, together with a message, hold half of its window or of its receiver's MaxMemory. For the
-// window that is taken as 9/16, so that one stuck actor, whose share ends just beyond a half, does not excuse the whole session.
+// window that is taken as 9/16, so that one stuck actor, whose share ends just beyond a half, does not exempt the whole session.
 func (r *run) crowded(m *history.Message) []span {
 	spans := r.ofPair[pairOf(m)].above(max(r.Window()/16*9-m.Size, 0))
 	return append(spans, r.atNode[m.To].above(max(r.MaxMemory()/2-m.Size, 0))...)

@@ -103,14 +103,14 @@ func (r *run) checkDuration(node int) {
 		r.report(Hangs, "the Shutdown of node %d took %v, with a timeout of %v", node, n.Gone-n.Leaving, limit)
 		return
 	}
-	finished, events, excused := r.shutdownWork(node)
+	finished, events, explained := r.shutdownWork(node)
 	if idle := n.Gone - finished; idle > shutdownWait+max(silentPeer, limit/4)+patience {
 		r.report(Lingers, "the Shutdown of node %d returned at %v, %v after it had nothing left to do", node, n.Gone, idle)
 		return
 	}
 	slices.Sort(events)
 	for i := 1; i < len(events); i++ {
-		quiet := span{events[i-1], events[i]}.afterAll(excused)
+		quiet := span{events[i-1], events[i]}.afterAll(explained)
 		if quiet.length() > 2*stuckAfter+redial { // for the requests that it serves, and then for its messages
 			r.report(Hangs, "the Shutdown of node %d waited from %v to %v without any progress", node, quiet.from, quiet.to)
 		}
@@ -119,7 +119,7 @@ func (r *run) checkDuration(node int) {
 
 // shutdownWork returns when a node that shuts down had finished its messages and the calls to it, the times at which it saw progress,
 // and those in which its receivers were cut off or waited for credit.
-func (r *run) shutdownWork(node int) (finished time.Duration, events []time.Duration, excused []span) {
+func (r *run) shutdownWork(node int) (finished time.Duration, events []time.Duration, explained []span) {
 	n := r.h.Nodes[node]
 	during := span{n.Leaving, n.Gone}
 	finished, events = n.Leaving, []time.Duration{n.Leaving, n.Gone}
@@ -142,7 +142,7 @@ func (r *run) shutdownWork(node int) (finished time.Duration, events []time.Dura
 		}
 		if at > n.Leaving && !awaited[m.To] {
 			awaited[m.To] = true
-			excused = slices.Concat(excused, r.outages(pairOf(m)), r.creditWaits(m.To))
+			explained = slices.Concat(explained, r.outages(pairOf(m)), r.creditWaits(m.To))
 		}
 		finished, events = max(finished, at), append(events, at)
 	}
@@ -158,5 +158,5 @@ func (r *run) shutdownWork(node int) (finished time.Duration, events []time.Dura
 			events = append(events, m.Done)
 		}
 	}
-	return finished, slices.DeleteFunc(events, func(at time.Duration) bool { return !during.contains(at) }), excused
+	return finished, slices.DeleteFunc(events, func(at time.Duration) bool { return !during.contains(at) }), explained
 }

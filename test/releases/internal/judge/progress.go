@@ -60,21 +60,21 @@ func (r *run) alwaysPasses(m *history.Message) bool {
 
 func (r *run) checkWait(m *history.Message, wait span) {
 	p := pairOf(m)
-	excused := r.interruptions(p)
+	explained := r.interruptions(p)
 	if leaving := r.h.Nodes[m.From].Leaving; leaving != 0 && r.firstProcess(m) && !r.owed(m) {
-		excused = append(excused, span{leaving, never})
+		explained = append(explained, span{leaving, never})
 	}
 	if m.Op == program.Notice {
-		excused = append(excused, span{0, r.settled(r.all[m.Parent])})
+		explained = append(explained, span{0, r.settled(r.all[m.Parent])})
 	}
 	if !r.alwaysPasses(m) {
-		excused = append(excused, r.crowded(m)...)
+		explained = append(explained, r.crowded(m)...)
 		r.checkTurn(m, wait)
 	}
 	if m.Actor != "" && (m.Size > small || !r.ours(m.From, m.To)) {
-		excused = append(excused, r.inMailbox[mailboxOf(m)].above(0)...)
+		explained = append(explained, r.inMailbox[mailboxOf(m)].above(0)...)
 	}
-	if rest := wait.without(excused); rest > patience+r.roundTrips(p)+r.linkTime(p, wait) {
+	if rest := wait.without(explained); rest > patience+r.roundTrips(p)+r.linkTime(p, wait) {
 		r.report(Stalls, "%v waited from %v to %v, and for %v of that with nothing in its way", m, wait.from, wait.to, rest)
 	}
 }

@@ -12,13 +12,13 @@ import (
 // checkVisitor checks that the hub serves a visitor at once, or else its next process does. No cell's Shutdown is without progress for
 // long enough that a visitor may give up on it (principle 2).
 func (r *run) checkVisitor(node int) {
-	excused := append(r.hubAbsence(node), r.outages(pair{node, program.Hub})...) // sentence 2
+	explained := append(r.hubAbsence(node), r.outages(pair{node, program.Hub})...) // sentence 2
 	for _, m := range r.bySender[node] {
 		wait := span{m.Offered, min(result(m), r.exit(m))}
 		switch {
 		case m.Failed != 0 && !r.visitMayFail(m):
 			r.report(Harms, "%v failed at %v: %s", m, m.Failed, m.Cause)
-		case wait.without(excused) > prompt:
+		case wait.without(explained) > prompt:
 			r.report(Harms, "%v took until %v", m, wait.to)
 		}
 	}

@@ -9,28 +9,28 @@ import "time"
 const (
 	// DecodeAckTarget gets the peer's decode acks. The owner passes their payload to Session.HandleDecodeAck.
 	DecodeAckTarget = "railyard-$receipt"
-	// CatchUpTarget gets a delivery from the session itself. Its reader must wait until Session.CouriersBehind reports false.
+	// CatchUpTarget gets a delivery from the session itself. Its reader must wait until Session.DecodeQueuesBehind reports false.
 	CatchUpTarget = "railyard-$catch-up"
 )
 
 // DecodeAckFlag is the bit in the flags of a placeholder record that asks for a decode ack.
 const DecodeAckFlag = 4
 
-// CourierOwner is an owner that takes part in decode acks. The session calls it from inside its own methods, so it must not block, or call
-// the session.
-type CourierOwner[D any] interface {
+// DecodeQueueOwner is an owner that takes part in decode acks. The session calls it from inside its own methods, so it must not block, or
+// call the session.
+type DecodeQueueOwner[D any] interface {
 	// SlowToDecode reports whether a large message of this end would hold up the peer's reader. concurrent says that the session has
 	// several rails, even if some are down.
 	SlowToDecode(typeName string, payload []byte, concurrent bool) bool
-	// StartCourier starts a task that delivers the courier's messages.
-	StartCourier(c Courier[D])
+	// StartDecodeQueue starts a task that delivers the decode queue's messages.
+	StartDecodeQueue(c DecodeQueue[D])
 }
 
-// Courier hands out one target's messages, from one that is slow to decode on. The owner calls it under the session's lock, and delivers
-// without that. A closed session is not still until its couriers have ended.
-type Courier[D any] interface {
+// DecodeQueue hands out one target's messages, from one that is slow to decode on. The owner calls it under the session's lock, and
+// delivers without that. A closed session is not still until its decode queues have ended.
+type DecodeQueue[D any] interface {
 	// Next reports that the previous messages have been delivered, or that the session is closed. It returns messages that are quick to
-	// decode, or else reports that the next one is slow. With neither, the courier has ended.
+	// decode, or else reports that the next one is slow. With neither, the decode queue has ended.
 	Next(now time.Duration) (quick []D, slow bool)
 	// SlowSize returns the size of that slow message.
 	SlowSize() int
@@ -41,7 +41,9 @@ type Courier[D any] interface {
 	Arrived() time.Duration
 }
 
-// UseCouriers registers the owner of a session. One that agrees to the feature must call it before the first lane is up.
-func UseCouriers[D any](s Session, owner CourierOwner[D]) {
-	s.(interface{ UseCouriers(owner CourierOwner[D]) }).UseCouriers(owner)
+// UseDecodeQueues registers the owner of a session. One that agrees to the feature must call it before the first lane is up.
+func UseDecodeQueues[D any](s Session, owner DecodeQueueOwner[D]) {
+	s.(interface {
+		UseDecodeQueues(owner DecodeQueueOwner[D])
+	}).UseDecodeQueues(owner)
 }

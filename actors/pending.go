@@ -11,8 +11,8 @@ import (
 
 // This file tells Shutdown which messages are the application's.
 
-// Debt implements hostapi.Governor.
-func (h host) Debt(l hostapi.Letter) hostapi.Debt {
+// Pending implements hostapi.Governor.
+func (h host) Pending(l hostapi.Letter) hostapi.Pending {
 	address, sender, _ := strings.Cut(l.Sender, "/")
 	switch {
 	case isHousekeeping(l.Type), l.Type == outbound.StreamType && !stream.IsPending(l.Payload):

@@ -15,18 +15,18 @@ import (
 // internalPrefix begins the targets of the framework's own messages.
 const internalPrefix = "railyard-$"
 
-// debt classifies a message. Without a host to ask, every message of the application is owed.
-func (m *Manager) debt(l hostapi.Letter) hostapi.Debt {
+// pending classifies a message. Without a host to ask, every message of the application is owed.
+func (m *Manager) pending(l hostapi.Letter) hostapi.Pending {
 	switch host := m.cfg.governor(); {
 	case l.Type == MarkType, strings.HasPrefix(l.Target, internalPrefix) && l.Type != outbound.StreamType:
 		return hostapi.NotOwed
 	case host != nil:
-		return host.Debt(l)
+		return host.Pending(l)
 	}
 	return hostapi.Owed
 }
 
-func (m *Manager) owes(a *outbound.Accepted) bool { return m.debt(letterOf(a)) != hostapi.NotOwed }
+func (m *Manager) owes(a *outbound.Accepted) bool { return m.pending(letterOf(a)) != hostapi.NotOwed }
 
 func letterOf(a *outbound.Accepted) hostapi.Letter {
 	return hostapi.Letter{Target: a.Target.S, Sender: a.Sender.S, Type: a.Type.S, Payload: a.Payload}
@@ -43,7 +43,7 @@ func nameOf(n *session.Name) string {
 func (e *Endpoint) owesUnconfirmed() bool {
 	for m := range e.s.Unconfirmed() {
 		l := hostapi.Letter{Target: m.Target.S, Sender: nameOf(m.Sender), Type: nameOf(m.Type), Payload: m.Payload}
-		if e.m.debt(l) != hostapi.NotOwed {
+		if e.m.pending(l) != hostapi.NotOwed {
 			return true
 		}
 	}
@@ -76,7 +76,7 @@ func (m *Manager) noteLoss(o *Outgoing, cause error) {
 	if !m.phase.Begun() {
 		return
 	}
-	if m.debt(hostapi.Letter{Target: o.Target.S, Sender: o.Sender.name().S, Type: o.Type.S, Payload: o.Payload}) != hostapi.Owed {
+	if m.pending(hostapi.Letter{Target: o.Target.S, Sender: o.Sender.name().S, Type: o.Type.S, Payload: o.Payload}) != hostapi.Owed {
 		return
 	}
 	l := &m.losses

@@ -36,7 +36,7 @@ var kindsOfWork = map[string]func(h *rig){
 	},
 }
 
-func TestRecalledWorkTakesItsSetbackToTheNextLane(t *testing.T) {
+func TestRecalledWorkTakesItsRecallBackoffToTheNextLane(t *testing.T) {
 	for name, start := range kindsOfWork {
 		t.Run(name, func(t *testing.T) {
 			h := newRecallRig(t, 0)
@@ -46,12 +46,12 @@ func TestRecalledWorkTakesItsSetbackToTheNextLane(t *testing.T) {
 			lost := h.now - began
 			h.stopped = h.gens[1][0]
 			h.settle()
-			assert.InDelta(t, lost, h.stopped.setback(), float64(time.Millisecond))
+			assert.InDelta(t, lost, h.stopped.recallBackoff(), float64(time.Millisecond))
 		})
 	}
 }
 
-func TestProgressEndsASetback(t *testing.T) {
+func TestProgressEndsARecallBackoff(t *testing.T) {
 	h := newRecallRig(t, 0)
 	var put *Op
 	h.strand(0, func() {
@@ -59,10 +59,10 @@ func TestProgressEndsASetback(t *testing.T) {
 		kindsOfWork["forget"](h)
 	})
 	h.untilTakenBack()
-	require.NotZero(t, put.setback())
-	require.NotZero(t, h.s[0].forgets.setback)
+	require.NotZero(t, put.recallBackoff())
+	require.NotZero(t, h.s[0].forgets.recallBackoff)
 	h.pass(10 * time.Millisecond)
 	require.NoError(t, h.outcome(put))
-	assert.Zero(t, put.setback())
-	assert.Zero(t, h.s[0].forgets.setback)
+	assert.Zero(t, put.recallBackoff())
+	assert.Zero(t, h.s[0].forgets.recallBackoff)
 }

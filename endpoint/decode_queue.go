@@ -7,45 +7,45 @@ import (
 	"railyard/internal/bridge/sessionapi"
 )
 
-// This file runs the session's couriers, which deliver the messages that would hold up a rail's reader.
+// This file runs the session's decode queues, which deliver the messages that would hold up a rail's reader.
 
 // decoder is a Host that decodes a message apart from delivering it. Only such a host's endpoints offer feature.DecodeAcks.
 type decoder interface {
-	// SlowToDecode is that of sessionapi.CourierOwner. It is called with an endpoint's lock.
+	// SlowToDecode is that of sessionapi.DecodeQueueOwner. It is called with an endpoint's lock.
 	SlowToDecode(typeName string, payload []byte, concurrent bool) bool
 	// Decode decodes such a message of the peer, and returns a function that does the rest of DeliverHeld. The caller may drop that if
 	// the session has ended. Decode does not panic, but it may never return.
 	Decode(from *Endpoint, d *session.Delivery, waited time.Duration, beforeShutdown bool) (deliver func())
-	// DeliverHeld is Host.Deliver for a courier. beforeShutdown says that the courier began before the node's shutdown did.
+	// DeliverHeld is Host.Deliver for a decode queue. beforeShutdown says that the decode queue began before the node's shutdown did.
 	DeliverHeld(from *Endpoint, batch []session.Delivery, beforeShutdown bool)
 }
 
-// couriers implements sessionapi.CourierOwner.
-type couriers struct {
+// decodeQueues implements sessionapi.DecodeQueueOwner.
+type decodeQueues struct {
 	e     *Endpoint
 	host  decoder
 	slots decodeSlots // of this peer
 }
 
-// useCouriers lets the endpoint of a decoder take part in feature.DecodeAcks.
-func (e *Endpoint) useCouriers() {
+// useDecodeQueues lets the endpoint of a decoder take part in feature.DecodeAcks.
+func (e *Endpoint) useDecodeQueues() {
 	if host, ok := e.m.cfg.Host.(decoder); ok {
-		sessionapi.UseCouriers(sessionapi.Of(e.s), &couriers{e: e, host: host, slots: newPeerSlots()})
+		sessionapi.UseDecodeQueues(sessionapi.Of(e.s), &decodeQueues{e: e, host: host, slots: newPeerSlots()})
 	}
 }
 
-// SlowToDecode implements sessionapi.CourierOwner.
-func (t *couriers) SlowToDecode(typeName string, payload []byte, concurrent bool) bool {
+// SlowToDecode implements sessionapi.DecodeQueueOwner.
+func (t *decodeQueues) SlowToDecode(typeName string, payload []byte, concurrent bool) bool {
 	return t.host.SlowToDecode(typeName, payload, concurrent)
 }
 
-// StartCourier implements sessionapi.CourierOwner.
-func (t *couriers) StartCourier(c sessionapi.Courier[session.Delivery]) {
+// StartDecodeQueue implements sessionapi.DecodeQueueOwner.
+func (t *decodeQueues) StartDecodeQueue(c sessionapi.DecodeQueue[session.Delivery]) {
 	beforeShutdown := !t.e.m.phase.Begun()
 	t.e.m.track(func() { t.run(c, beforeShutdown) })
 }
 
-func (t *couriers) run(c sessionapi.Courier[session.Delivery], beforeShutdown bool) {
+func (t *decodeQueues) run(c sessionapi.DecodeQueue[session.Delivery], beforeShutdown bool) {
 	e := t.e
 	for {
 		var quick []session.Delivery
@@ -74,7 +74,7 @@ func (t *couriers) run(c sessionapi.Courier[session.Delivery], beforeShutdown bo
 
 // deliverSlow waits for a slot, and decodes and delivers one message. It gives up when the session ends, and the sender then reports the
 // message.
-func (t *couriers) deliverSlow(c sessionapi.Courier[session.Delivery], size int, beforeShutdown bool) {
+func (t *decodeQueues) deliverSlow(c sessionapi.DecodeQueue[session.Delivery], size int, beforeShutdown bool) {
 	e := t.e
 	slot := newDecodeSlot(t.slots, e.m.slots, size)
 	if !slot.acquire(e.Done()) {
@@ -92,7 +92,7 @@ func (t *couriers) deliverSlow(c sessionapi.Courier[session.Delivery], size int,
 		slot.release()
 		return
 	}
-	d := *taken // the decoder may outlive the courier
+	d := *taken // the decoder may outlive the decode queue
 	decoded := make(chan func(), 1)
 	// The decoder is not tracked, since neither Shutdown nor the next session may wait for the application's code.
 	go slot.use(func() { decoded <- t.host.Decode(e, &d, waited, beforeShutdown) })
@@ -116,9 +116,9 @@ func (h hostView) Decoding(target string, upTo uint64) (messages int) {
 	return messages
 }
 
-// awaitCouriers holds a reader that has added to the couriers' work, until they have caught up.
-func (e *Endpoint) awaitCouriers() {
-	_ = e.waitUntil(e.m.ctx, whenever(func() bool { return !sessionapi.Of(e.s).CouriersBehind() })) // the node ends after its sessions
+// awaitDecodeQueues holds a reader that has added to the decode queues' work, until they have caught up.
+func (e *Endpoint) awaitDecodeQueues() {
+	_ = e.waitUntil(e.m.ctx, whenever(func() bool { return !sessionapi.Of(e.s).DecodeQueuesBehind() })) // the node ends after its sessions
 }
 
 func (e *Endpoint) receiveDecodeAck(payload []byte) {

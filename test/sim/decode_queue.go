@@ -7,26 +7,26 @@ import (
 	"railyard/internal/bridge/sessionapi"
 )
 
-// couriers is an end's owner of the couriers, which deliver the messages that ask for a decode ack.
-type couriers struct {
+// decodeQueues is an end's owner of the decode queues, which deliver the messages that ask for a decode ack.
+type decodeQueues struct {
 	e        *End
-	readers  []func() // those that wait for the couriers to catch up
+	readers  []func() // those that wait for the decode queues to catch up
 	declines bool     // the end has made its last call
 	// deliveredAt has the times at which messages were delivered whose decode acks have yet to arrive.
 	deliveredAt []time.Duration
 }
 
-// SlowToDecode implements sessionapi.CourierOwner. Half of the load's types are slow.
-func (t *couriers) SlowToDecode(typeName string, _ []byte, _ bool) bool {
+// SlowToDecode implements sessionapi.DecodeQueueOwner. Half of the load's types are slow.
+func (t *decodeQueues) SlowToDecode(typeName string, _ []byte, _ bool) bool {
 	return typeName == "type1" || typeName == "type2"
 }
 
-// StartCourier implements sessionapi.CourierOwner.
-func (t *couriers) StartCourier(c sessionapi.Courier[session.Delivery]) {
-	t.e.node.soon("courier", func() { t.step(c) })
+// StartDecodeQueue implements sessionapi.DecodeQueueOwner.
+func (t *decodeQueues) StartDecodeQueue(c sessionapi.DecodeQueue[session.Delivery]) {
+	t.e.node.soon("decode queue", func() { t.step(c) })
 }
 
-func (t *couriers) step(c sessionapi.Courier[session.Delivery]) {
+func (t *decodeQueues) step(c sessionapi.DecodeQueue[session.Delivery]) {
 	e := t.e
 	quick, slow := c.Next(e.now())
 	e.pump()
@@ -35,16 +35,16 @@ func (t *couriers) step(c sessionapi.Courier[session.Delivery]) {
 	case slow:
 		e.node.after(e.w.between(0, 2*time.Millisecond), "slot", func() { t.decode(c) })
 	case len(quick) > 0:
-		e.node.soon("courier delivers", func() {
+		e.node.soon("decode queue delivers", func() {
 			for i := range quick {
 				t.deliver(&quick[i])
 			}
-			e.node.soon("courier", func() { t.step(c) })
+			e.node.soon("decode queue", func() { t.step(c) })
 		})
 	}
 }
 
-func (t *couriers) decode(c sessionapi.Courier[session.Delivery]) {
+func (t *decodeQueues) decode(c sessionapi.DecodeQueue[session.Delivery]) {
 	e := t.e
 	d := c.TakeSlow()
 	if d == nil {
@@ -60,25 +60,25 @@ func (t *couriers) decode(c sessionapi.Courier[session.Delivery]) {
 			t.deliveredAt = append(t.deliveredAt, e.w.now)
 			e.w.Count.Decoded++
 		}
-		e.node.soon("courier", func() { t.step(c) })
+		e.node.soon("decode queue", func() { t.step(c) })
 	})
 }
 
-func (t *couriers) deliver(d *session.Delivery) {
+func (t *decodeQueues) deliver(d *session.Delivery) {
 	if t.e.over {
-		t.e.w.violate("%s: a courier delivers a message to %s, although the session is still", t.e, d.Target)
+		t.e.w.violate("%s: a decode queue delivers a message to %s, although the session is still", t.e, d.Target)
 	}
 	t.e.app.delivered(d)
 }
 
-// await has a reader go on once the couriers have caught up.
-func (t *couriers) await(then func()) {
+// await has a reader go on once the decode queues have caught up.
+func (t *decodeQueues) await(then func()) {
 	t.readers = append(t.readers, then)
 	t.releaseReaders()
 }
 
-func (t *couriers) releaseReaders() {
-	if sessionapi.Of(t.e.s).CouriersBehind() {
+func (t *decodeQueues) releaseReaders() {
+	if sessionapi.Of(t.e.s).DecodeQueuesBehind() {
 		return
 	}
 	for _, then := range t.readers {
@@ -88,7 +88,7 @@ func (t *couriers) releaseReaders() {
 }
 
 // decline precedes the end's last call.
-func (t *couriers) decline() {
+func (t *decodeQueues) decline() {
 	t.e.note("declines the messages that are slow to decode")
 	t.declines = true
 	sessionapi.Of(t.e.s).DeclineSlowMessages()
@@ -96,9 +96,9 @@ func (t *couriers) decline() {
 }
 
 // receiveDecodeAck passes a decode ack to the session. Without faults, it must not have waited for the peer's own messages.
-func (t *couriers) receiveDecodeAck(payload []byte) {
+func (t *decodeQueues) receiveDecodeAck(payload []byte) {
 	e, w := t.e, t.e.w
-	if peer := &e.peer.couriers; w.opt.MaxDecodeAckDelay > 0 {
+	if peer := &e.peer.decodeQueues; w.opt.MaxDecodeAckDelay > 0 {
 		if delay := w.now - peer.deliveredAt[0]; delay > w.opt.MaxDecodeAckDelay {
 			w.violate("%s has waited %s for the decode ack of a delivered message; that may last %s", e, delay, w.opt.MaxDecodeAckDelay)
 		}
