@@ -152,10 +152,16 @@ func (f *finder) memory() {
 	}
 }
 
+// stillShedding is how long after its last refusal an actor is said to be overloaded.
+const stillShedding = 5 * time.Second
+
 func (f *finder) shed() {
 	for _, o := range f.Actors.Overloads {
-		if f.At.Sub(o.Last) < ongoing {
+		switch since := f.At.Sub(o.Last); {
+		case since < stillShedding:
 			f.add("shed", false, "Actor %s is overloaded, and has refused %s.", o.Actor, plural(o.Count, "call"))
+		case since < ongoing:
+			f.add("shed", false, "Actor %s was overloaded in the last minute, and has refused %s.", o.Actor, plural(o.Count, "call"))
 		}
 	}
 }

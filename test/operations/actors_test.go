@@ -277,6 +277,8 @@ func TestRefusedCallsAreCountedAndNameTheirActor(t *testing.T) {
 		assert.Equal(t, "Actor prices is overloaded, and has refused 100 calls.", state(p.Node(0)))
 		require.Equal(t, 1, logs.Len())
 
+		time.Sleep(10 * time.Second)
+		assert.Equal(t, "Actor prices was overloaded in the last minute, and has refused 100 calls.", state(p.Node(0)))
 		time.Sleep(5 * time.Minute)
 		assert.Empty(t, state(p.Node(0)))
 		require.Equal(t, 2, logs.Len(), "the first at once, and the count after a minute")
