@@ -19,6 +19,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/raced"
 	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
@@ -60,6 +61,8 @@ const (
 	broadcasts   stage = "broadcasts" // also to an idle actor, which answers
 )
 
+func (s stage) answers() bool { return s != forwards && s != routes }
+
 const stallTime = 3 * time.Second
 
 // episode is one call, with actors of its own.
@@ -96,6 +99,9 @@ func newEpisode(nodes *actorstest.Cluster, r *rand.Rand) *episode {
 	}
 	for range len(e.stages) + 1 {
 		e.places = append(e.places, r.IntN(3))
+	}
+	if raced.On && slices.ContainsFunc(e.stages, stage.answers) { // protoactor's future stores a second answer without a lock
+		e.future = false
 	}
 	return e
 }
@@ -182,7 +188,7 @@ func (e *episode) call() error {
 // mustBeRefused reports whether only a stalled worker can answer, and the nodes can know that.
 func (e *episode) mustBeRefused() bool {
 	for i, s := range e.stages {
-		if s != forwards && s != routes || e.future && s == forwards && e.places[i] == e.caller {
+		if s.answers() || e.future && s == forwards && e.places[i] == e.caller {
 			return false
 		}
 	}
