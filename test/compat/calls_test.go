@@ -2,6 +2,7 @@ package compat
 
 import (
 	"path/filepath"
+	"slices"
 	"testing"
 )
 
@@ -19,7 +20,11 @@ func TestOldCallersOfAnOverloadedActor(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, release *tree) {
 		caller := release.build(t, filepath.Join(current.dir, "test/compat/testdata/refused/refused.go"))
 		server := start(t, ".", current.build(t, "./test/compat/testdata/overloaded/overloaded.go"))
-		t.Log(run(t, release.dir, caller, server.ask("address")))
+		arguments := []string{server.ask("address")}
+		if slices.Contains(releasesFrom("v0.11.0"), release) { // the first with ErrOverloaded
+			arguments = append(arguments, "the actor is overloaded")
+		}
+		t.Log(run(t, release.dir, caller, arguments...))
 		server.ask("still running")
 	})
 }

@@ -1,5 +1,6 @@
-// Refused sends a future's request to the actor "hot" at the address in its argument, and a call if its release has calls. It fails
-// unless each ends as a dead letter, with a known outcome. It uses only the API of v0.1.0.
+// Refused sends a future's request to the actor "hot" at the address in its first argument, and a call if its release has calls. It
+// fails unless each has a known outcome, and ends as a dead letter or, given a second argument, with that text. It uses only the API of
+// v0.1.0.
 package main
 
 import (
@@ -8,6 +9,7 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -24,7 +26,11 @@ type asker interface {
 }
 
 func expectRefusal(what string, err error) {
-	if !errors.Is(err, actor.ErrDeadLetter) || errors.Is(err, rma.ErrOutcomeUnknown) {
+	refused := errors.Is(err, actor.ErrDeadLetter)
+	if len(os.Args) > 2 {
+		refused = err != nil && strings.Contains(err.Error(), os.Args[2])
+	}
+	if !refused || errors.Is(err, rma.ErrOutcomeUnknown) {
 		log.Fatalf("%s: got %v", what, err)
 	}
 	fmt.Printf("%s: %v\n", what, err)
