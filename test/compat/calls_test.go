@@ -20,11 +20,11 @@ func TestOldCallersOfAnOverloadedActor(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, release *tree) {
 		caller := release.build(t, filepath.Join(current.dir, "test/compat/testdata/refused/refused.go"))
 		server := start(t, ".", current.build(t, "./test/compat/testdata/overloaded/overloaded.go"))
-		arguments := []string{server.ask("address")}
+		arguments := []string{caller, server.ask("address")}
 		if slices.Contains(releasesFrom("v0.11.0"), release) { // the first with ErrOverloaded
 			arguments = append(arguments, "the actor is overloaded")
 		}
-		t.Log(run(t, release.dir, caller, arguments...))
+		t.Log(run(t, release.dir, arguments...))
 		server.ask("still running")
 	})
 }
