@@ -17,7 +17,8 @@ import (
 const maxCrashLines = 8
 
 var siteEpisodes = []func(*site){
-	(*site).deploy, (*site).runJobs, (*site).crashAndReuse, (*site).crashForGood, (*site).strand, (*site).strand, (*site).changeTimeout, (*site).unplugBriefly,
+	(*site).deploy, (*site).runJobs, (*site).crashAndReuse, (*site).crashForGood, (*site).strand, (*site).strand,
+	(*site).changeTimeout, (*site).unplugBriefly,
 	(*site).dialOut,
 }
 

@@ -103,7 +103,7 @@ func (r *run) foundNoHub(node int) bool {
 	return hub.Gone != 0 && span{hub.Gone - r.roundTrips(pair{node, program.Hub}), hub.Back}.contains(r.bySender[node][0].Offered)
 }
 
-// warranted reports whether a node has met the condition that docs/operations/monitoring.md gives for a warning, although it
+// warranted reports whether a node has met the condition that docs/reference/warnings.md gives for a warning, although it
 // has lost nothing.
 func (r *run) warranted(node int, warning string) bool {
 	switch warning {
