@@ -37,6 +37,9 @@ var ErrOverloaded = request.ErrOverloaded
 // A call is refused only if its caller learns of that. So it runs if another actor has answered it, or still has it, as behind a broadcast
 // router. A future that an actor on its own node has forwarded always runs, because that node cannot tell.
 //
+// An overloaded actor can therefore stay behind if a forwarder answers each call first, as with a fallback after a timeout. To avoid that,
+// let the forwarder make a call of its own, with that timeout.
+//
 // The wait of a call that an actor has forwarded begins with that. Its refusal is an rma.ErrOutcomeUnknown, because the forwarder has run.
 // So is that of a call which a router on a third node has passed on. If such a call is from v0.11.0 or earlier, it runs.
 //

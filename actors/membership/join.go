@@ -21,6 +21,9 @@ import (
 // Call it in actors.Config.Setup or after actors.Start. It does not wait for other members, but takes a second in a member. A mistake in
 // the arguments, or a second cluster on the node, is an error that wraps [ErrConfig].
 //
+// After actors.Start or in actorstest.Setup, grains can run before it returns. So a grain must get its cluster from cluster.GetCluster,
+// and not from the result.
+//
 // [actors.Node.Shutdown] is the whole stop: a member first hands over its grains, and says goodbye. The cluster's own Shutdown is not
 // needed, and panics in a client.
 func Join(node *actors.Node, name string, cfg Config, options ...cluster.ConfigOption) (c *cluster.Cluster, err error) {
