@@ -59,7 +59,7 @@ func (d *division) survey(g *Generation, o *Op) {
 	}
 	d.outlooks = d.outlooks[:0]
 	for _, l := range d.lanes {
-		d.outlooks = append(d.outlooks, l.lane.path.Outlook(l.queue.promised, l.room(largeOps) <= 0))
+		d.outlooks = append(d.outlooks, l.lane.path.Outlook(g.s.now, l.queue.promised, l.room(largeOps) <= 0))
 	}
 }
 

@@ -67,7 +67,7 @@ type Outlook struct{ Start, Rate float64 }
 // Rates are noisy, and a transfer ends with its slowest part. So the carriers that are not clearly slower than the fastest count with their
 // mean rate, or with less if a queue has shown that.
 // A full carrier counts with the rate that it has shown: no more data can test a guess that it is faster.
-func (p *Path) Outlook(further uint64, full bool) Outlook {
+func (p *Path) Outlook(now time.Duration, further uint64, full bool) Outlook {
 	backlog := p.backlog()
 	// Parts that are too short to queue do not lower the rate.
 	price := max(p.price(backlog), p.transit.least, p.sustained.price(p.rtt.value))
@@ -80,7 +80,21 @@ func (p *Path) Outlook(further uint64, full bool) Outlook {
 	if p.exhausted() {
 		return Outlook{Start: math.Inf(1), Rate: 1 / price}
 	}
-	return Outlook{Start: float64(backlog+further)*price + p.delay, Rate: 1 / price}
+	return Outlook{Start: (p.waiting(now, backlog, price)+float64(further))*price + p.delay, Rate: 1 / price}
+}
+
+// waiting returns the bytes of a backlog that delay new data. On a long path, most have left already and only await their Ack. They are
+// left out, up to a round trip of them, unless the path has shown a queue.
+func (p *Path) waiting(now time.Duration, backlog uint64, price float64) float64 {
+	all := float64(backlog)
+	if p.rate.limit {
+		return all
+	}
+	unsent := 0.0
+	if left := p.sentBy - now.Seconds(); left > 0 {
+		unsent = left / p.perByte
+	}
+	return min(all, max(unsent, all-(p.rtt.value-rttNoise).Seconds()/price))
 }
 
 // Finish returns when n bytes would be delivered.

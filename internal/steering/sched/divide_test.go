@@ -24,7 +24,7 @@ func withRates(capacities ...float64) (rates []float64) {
 	}
 	w.priceBytes()
 	for _, l := range w.links {
-		rates = append(rates, l.Outlook(0, false).Rate)
+		rates = append(rates, l.Outlook(w.now, 0, false).Rate)
 	}
 	return rates
 }
@@ -47,6 +47,6 @@ func TestAFullCarrierCountsWithTheRateThatItHasShown(t *testing.T) {
 	l.rate = rateEstimate{value: fast}
 	l.transit.most = 1 / (300 * fast)
 	w.priceBytes()
-	assert.Greater(t, l.Outlook(0, false).Rate, 100*fast)
-	assert.InEpsilon(t, fast, l.Outlook(0, true).Rate, 1e-9)
+	assert.Greater(t, l.Outlook(w.now, 0, false).Rate, 100*fast)
+	assert.InEpsilon(t, fast, l.Outlook(w.now, 0, true).Rate, 1e-9)
 }

@@ -68,3 +68,9 @@ func TestADistantRailGetsItsShareOfALoneTransfer(t *testing.T) {
 	}
 	assert.GreaterOrEqual(t, rate(behind(management, distant)), rate(distant))
 }
+
+// Most of what these lanes have in flight has left them. If it counted as a queue, each put would go to the one lane that has less.
+func TestOpenTransfersAreDividedOnLongPaths(t *testing.T) {
+	s := siteOf(t, nics(2, 10, 2*ms), 0, steergen.Load{Kind: steergen.Puts, Size: 1 << 20, Depth: 4})
+	assert.Greater(t, playSite(s, 100*ms, false)[0].Rates[0], 0.97*idealRate(s))
+}
