@@ -105,7 +105,10 @@ func (d *division) firstOfSooner(left uint64) (first int) {
 	return first
 }
 
-// chunkSizeFor returns the size of the operation's next chunk on this generation. A share that needs several chunks is cut into equal ones.
+// chunkSizeFor returns the size of the operation's next chunk on this generation.
+//
+// A long share is not cut into equal chunks. Beside small traffic, two whole ones fill the lane. With shorter ones a third would fit, and
+// calls would wait behind it.
 func (g *Generation) chunkSizeFor(o *Op, share uint64) uint64 {
 	if o.reply == replyEarly { // the peer would take zeros for data now, and only a small chunk is copied before its header is written
 		return smallOp
@@ -113,9 +116,7 @@ func (g *Generation) chunkSizeFor(o *Op, share uint64) uint64 {
 	if !o.large() {
 		return g.lane.chunkSize()
 	}
-	n := g.lane.largeChunkSize()
-	chunks := max((share+n-1)/n, 1)
-	n = min(n, (max(share/chunks, g.lane.leastPart())+pageSize-1)&^(pageSize-1))
+	n := min(g.lane.largeChunkSize(), (max(share, g.lane.leastPart())+pageSize-1)&^(pageSize-1))
 	if g.oneSided { // even a short queue must leave a chunk, and the one after it, long enough for RDMA
 		return rdmaChunkSize(o, max(n, min(2*minRDMARead, g.lane.chunkSize())))
 	}

@@ -124,14 +124,14 @@ func TestSlowLanesAreAllUsedOnABusyNode(t *testing.T) {
 	assert.Equal(t, 8, d.lanesUsed(1))
 }
 
-func TestChunksAreEqualAndGrowBesideOtherOperations(t *testing.T) {
+func TestChunksFollowTheShareAndGrowBesideOtherOperations(t *testing.T) {
 	const KiB, MiB = 1 << 10, 1 << 20
 	for _, c := range []struct {
 		size, lanes, open int
 		want              []int // the first chunks of the first lane
 	}{
 		{4 * MiB, 1, 1, []int{2 * MiB}}, {MiB, 8, 1, []int{128 * KiB}}, {256 * KiB, 8, 1, []int{64 * KiB}},
-		{12 * MiB, 4, 1, []int{1536 * KiB, 1536 * KiB}}, {MiB, 8, 17, []int{512 * KiB}},
+		{12 * MiB, 4, 1, []int{2 * MiB}}, {MiB, 8, 17, []int{512 * KiB}},
 	} {
 		d := newDivider(t, c.lanes, sessionapi.NewCPU(2), 1e15, 1e10)
 		for _, g := range d.lanes {

@@ -74,3 +74,11 @@ func TestOpenTransfersAreDividedOnLongPaths(t *testing.T) {
 	s := siteOf(t, nics(2, 10, 2*ms), 0, steergen.Load{Kind: steergen.Puts, Size: 1 << 20, Depth: 4})
 	assert.Greater(t, playSite(s, 100*ms, false)[0].Rates[0], 0.97*idealRate(s))
 }
+
+// A lane's share of these puts is not a whole number of chunks. That must not lengthen its queue.
+func TestCallsWaitBehindNoMoreThanAShortQueue(t *testing.T) {
+	for _, mib := range []int{4, 5, 32} {
+		s := siteOf(t, nics(2, 25, 30*us), 130*us, steergen.Load{Kind: steergen.Puts, Size: mib << 20, Depth: 8})
+		assert.Less(t, playSite(s, 50*ms, false)[0].P99, 650*us, "%d MiB", mib)
+	}
+}
