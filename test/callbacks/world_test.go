@@ -41,7 +41,7 @@ type world struct {
 	members [nodes]*cluster.Cluster
 
 	runs atomic.Int64 // of the callback, since it got its bug
-	// tolerated is runs at the latest call of unlessFaulty.
+	// tolerated is the value of runs at the latest call of unlessFaulty.
 	tolerated atomic.Int64
 
 	mu    sync.Mutex

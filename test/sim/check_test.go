@@ -77,7 +77,7 @@ func TestMessageCheckerAtTheEnd(t *testing.T) {
 	arrive(1, 1, large)
 	require.Contains(t, over(), "message 2 to t has neither arrived")
 	out.lost[1] = true
-	require.Contains(t, over(), "message 2 to t has neither arrived", "the large one before it is no reason")
+	require.Contains(t, over(), "message 2 to t has neither arrived", "the large one before it does not explain that")
 	out.lost[1] = false
 	arrive(2, 2, 100)
 	require.Contains(t, over(), "message 3 to t has neither arrived")

@@ -23,7 +23,7 @@ type query struct {
 	gaveUp bool
 }
 
-// reasons holds when something other than a stuck actor last explained a lack of progress.
+// reasons records when each cause of a lack of progress, other than a stuck actor, last applied.
 type reasons struct {
 	silentAt     time.Duration // the peer could not be heard
 	backloggedAt time.Duration // the rails were behind
@@ -56,7 +56,7 @@ func (o *Outbox) stalledSince(now time.Duration, target string) time.Duration {
 		if q.caughtUpAt <= since && o.unacked.counted == 0 {
 			q.caughtUpAt = now
 		}
-		if q.caughtUpAt > since { // the target has its messages, so later traffic to others is no reason
+		if q.caughtUpAt > since { // the target has its messages, so later traffic to others explains nothing
 			backloggedAt = min(backloggedAt, q.caughtUpAt)
 		}
 		if x.movedAt > since && heldByOthers(o.shortage(&q.head().target, q.head().cost)) {

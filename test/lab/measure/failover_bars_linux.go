@@ -48,7 +48,7 @@ var rows = []row{
 		bars: bars{bar{50 * ms, 0}, bar{500 * ms, 0}, bar{1000 * ms, 0}}},
 }
 
-// scaled is the limit on a machine where MPTCP took so long. What MPTCP does not do, here or there, is no reason.
+// scaled is the limit on a machine where MPTCP took so long. What MPTCP does not do, here or there, raises no limit.
 func (b bar) scaled(here time.Duration) time.Duration {
 	if b.mptcp <= 0 || here <= b.mptcp {
 		return b.limit
