@@ -4,8 +4,10 @@ import (
 	"context"
 	"net"
 	"sync"
+	"weak"
 
 	"railyard/rail"
+	"railyard/rail/railtest"
 )
 
 // host is one incarnation's access to the network. Like a kernel, it closes whatever a dead process had open.
@@ -29,10 +31,17 @@ func (h *host) own(closer func()) error {
 	return nil
 }
 
+// ownConn holds the connection weakly. One that has ended would otherwise keep the node at its other end in memory.
 func (h *host) ownConn(conn rail.Conn, err error) (rail.Conn, error) {
-	if err == nil {
-		err = h.own(conn.Kill)
+	if err != nil {
+		return nil, err
 	}
+	held := weak.Make(conn.(*railtest.Conn))
+	err = h.own(func() {
+		if c := held.Value(); c != nil {
+			c.Kill()
+		}
+	})
 	if err != nil {
 		return nil, err
 	}
