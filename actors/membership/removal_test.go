@@ -75,6 +75,18 @@ func TestAnAnswerShowsThatTheAskerLacksAMember(t *testing.T) {
 	require.False(t, lacks())
 }
 
+// Only the next process at that address can correct memberlist's entry.
+func TestALeaverIsCalledUntilMemberlistGivesItUp(t *testing.T) {
+	a, b, now := pair()
+	require.Empty(t, a.lost())
+	a.receive(now, b.goodbye(a.address))
+	a.settle(now)
+	require.Equal(t, []string{b.address}, a.lost())
+	a.note(now, b.address, "")
+	a.settle(now)
+	require.Empty(t, a.lost())
+}
+
 // An older member follows only its own Timeout, so each end must be safe without the other's help.
 func TestEachEndAllowsForAnotherTimeout(t *testing.T) {
 	short, long, now := pair()
