@@ -31,6 +31,9 @@ func (o *overload) allowance() time.Duration {
 	return min(max(latenessSpread*o.delay-allowanceOffset, 0), max(ampleAllowance, 3*o.delay))
 }
 
+// OverloadAllowance implements sessionapi.Session.
+func (v libraryView) OverloadAllowance() time.Duration { return v.s.overload.allowance() }
+
 // addTrip records a reply that has arrived now, to a ping from sentAt.
 func (o *overload) addTrip(now, sentAt, delay time.Duration) {
 	if sentAt >= o.answeredAt {

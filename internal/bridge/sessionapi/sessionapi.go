@@ -67,6 +67,8 @@ type Session interface {
 	HeardSince(time.Duration) bool
 	// Supervision returns how many pings and recalls this end has sent.
 	Supervision() (pings, recalls uint64)
+	// OverloadAllowance returns how much longer than usual an answer may take before it counts as late.
+	OverloadAllowance() time.Duration
 	// Locate returns how far a call has come whose request the session has taken. id is the target of its reply.
 	Locate(target, sender, id string) Stage
 }
