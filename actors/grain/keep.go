@@ -24,9 +24,9 @@ const (
 //
 // Any number of members and clients may keep the same grain. Each asks the grain's owner once a second, and sends the grain nothing.
 //
-// The grain runs once, as any does, but not without gaps: after it has stopped or moved it is away for up to a second, and after a crash
-// until its member has been removed. So begin its timers in cluster.ClusterInit, and let it find out from its store what is due. If the
-// grain cannot start for 15 s, as with an unknown kind, Keep logs one warning with the reason, and goes on trying.
+// [Lookup] places the grain like any other, so there are gaps: after it has stopped or moved it is away for up to a second, and after a
+// crash until its member has been removed. So begin its timers in cluster.ClusterInit, and let it find out from its store what is due. If
+// the grain cannot start for 15 s, as with an unknown kind, Keep logs one warning with the reason, and goes on trying.
 func Keep(ctx context.Context, n *actors.Node, c *cluster.Cluster, identity, kind string) {
 	seen, warned := time.Now(), false
 	for ctx.Err() == nil && !c.ActorSystem.IsStopped() {
