@@ -2,6 +2,7 @@ package grain_test
 
 import (
 	"context"
+	"errors"
 	"runtime"
 	"slices"
 	"strings"
@@ -378,6 +379,45 @@ func TestHeldCallIsNoOverload(t *testing.T) {
 		require.NoError(f.t, err)
 		require.InDelta(f.t, 2.9, time.Since(began).Seconds(), 0.1)
 		<-left
+	})
+}
+
+// The grain gets twice the calls that it can answer, while an Await holds up its move.
+func TestMovingGrainGoesOnShedding(t *testing.T) {
+	receive := func(c actor.Context) {
+		if request, ok := c.Message().([]byte); ok && string(request) == "read" {
+			time.Sleep(20 * time.Millisecond)
+			locator(c)
+			return
+		}
+		endless(c)
+	}
+	kinds := func() []*cluster.Kind {
+		return []*cluster.Kind{cluster.NewKind("kind", actor.PropsFromFunc(receive, actors.ShedAfter(50*time.Millisecond)))}
+	}
+	onFarm(t, kinds, func(f *farm) {
+		identity := f.ownedBy(2, 1)[0]
+		for _, request := range []string{"where", "read"} {
+			_, err := f.ask(identity, "kind", request, time.Second)
+			require.NoError(f.t, err)
+		}
+		var all sync.WaitGroup
+		var answered, refused atomic.Int64
+		all.Go(func() { f.leave(2) })
+		for range 300 {
+			time.Sleep(10 * time.Millisecond)
+			all.Go(func() {
+				switch _, err := f.ask(identity, "kind", "read", 200*time.Millisecond); {
+				case err == nil:
+					answered.Add(1)
+				case errors.Is(err, actors.ErrOverloaded):
+					refused.Add(1)
+				}
+			})
+		}
+		all.Wait()
+		require.EqualValues(f.t, 300, answered.Load()+refused.Load(), "the others have timed out")
+		require.InDelta(f.t, 150, answered.Load(), 5)
 	})
 }
 

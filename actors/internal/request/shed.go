@@ -48,6 +48,15 @@ func (r *Request) Queue(at peerclock.Time) {
 	r.shed.queued = at
 }
 
+// Requeue lets the wait of a copy begin anew, unless that may wait for as long as it takes.
+func (r *Request) Requeue(at peerclock.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.shed.queued != 0 {
+		r.shed.queued = at
+	}
+}
+
 // Share records that actors beyond this node's knowledge may have the request. If it is this node's own, one of them may have run it.
 func (r *Request) Share() {
 	r.mu.Lock()

@@ -397,10 +397,13 @@ func (m *Move) release(calls bool) {
 	s.held = nil
 	s.ordered = 0
 	for i, h := range all {
-		if released[i] {
-			s.ready = append(s.ready, h.message)
-		} else {
+		if !released[i] {
 			s.hold(h)
+			continue
+		}
+		s.ready = append(s.ready, h.message)
+		if request := requestOf(h.message); request != nil {
+			request.Requeue(peerclock.Now()) // being held is no overload
 		}
 	}
 }
@@ -473,9 +476,6 @@ func (m *Move) pop() any {
 	if _, poison := actor.UnwrapEnvelopeMessage(message).(*actor.PoisonPill); poison {
 		s.closed = true
 		return nil
-	}
-	if request := requestOf(message); request != nil && m.lingers.Load() {
-		request.Queue(peerclock.Now()) // being held is no overload
 	}
 	return message
 }

@@ -22,6 +22,7 @@ type Request interface {
 	Pass()
 	Drop(cause error)
 	Queue(at peerclock.Time)
+	Requeue(at peerclock.Time)
 	// Expect announces that the actor which gets the message next has that wait limit.
 	Expect(limit time.Duration)
 	Shed(queuedBefore peerclock.Time, by Shedder) bool
