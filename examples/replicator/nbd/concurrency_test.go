@@ -324,6 +324,7 @@ func testLateWrites(t *testing.T) {
 		stalled.hungUp()
 		require.Equal(t, fill(8192, current), retry.read(offset, 8192), "%d: cut at %d of %d", i, cut, len(late))
 		retry.disconnect()
+		synctest.Wait() // the connections count against the server's limit until their goroutines have ended
 	}
 }
 
@@ -350,6 +351,7 @@ func testLateWriteInTheDevice(t *testing.T) {
 		assert.Equal(t, fill(10, 3), monitor.reply(10).data)
 		retry.disconnect()
 		require.NoError(t, monitor.conn.Close())
+		synctest.Wait() // the connections count against the server's limit until their goroutines have ended
 	}
 }
 
