@@ -79,7 +79,7 @@ func TestTheManifestRunsACluster(t *testing.T) {
 	require.Zero(t, overlaps)
 
 	t.Log("the pod of a frozen member is deleted")
-	first.ask(t, "watch", grains[hangs.address()])
+	require.Equal(t, hangs.address(), first.ask(t, "watch", grains[hangs.address()]))
 	require.Equal(t, hangs.address(), first.ask(t, "locate", grains[hangs.address()]))
 	require.NoError(t, hangs.process.Signal(syscall.SIGSTOP))
 	require.Equal(t, "false", first.ask(t, "terminated", ""))

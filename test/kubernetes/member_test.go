@@ -116,6 +116,7 @@ func (m *member) do(command, identity string) string {
 		for _, other := range m.MemberList.Members().Members() {
 			addresses = append(addresses, other.Address())
 		}
+		m.MemberList.GetActivatorMember(kind, "") // unlike Members, it waits until a change has cleared the cached PIDs
 		slices.Sort(addresses)
 		return strings.Join(addresses, " ")
 	case "locate":
@@ -125,15 +126,7 @@ func (m *member) do(command, identity string) string {
 		}
 		return reply.(*wrapperspb.StringValue).GetValue()
 	case "watch":
-		m.ActorSystem.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
-			switch ctx.Message().(type) {
-			case *actor.Started:
-				ctx.Watch(m.Get(identity, kind))
-			case *actor.Terminated:
-				m.terminated.Store(true)
-			}
-		}))
-		return "ok"
+		return m.watch(identity)
 	case "terminated":
 		return fmt.Sprint(m.terminated.Load())
 	case "lost":
@@ -149,4 +142,21 @@ func (m *member) do(command, identity string) string {
 	default:
 		return "unknown command"
 	}
+}
+
+// watch returns the address of a grain once an actor watches it.
+func (m *member) watch(identity string) string {
+	pid := m.Get(identity, kind)
+	watching := make(chan struct{})
+	m.ActorSystem.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
+		switch ctx.Message().(type) {
+		case *actor.Started:
+			ctx.Watch(pid)
+			close(watching)
+		case *actor.Terminated:
+			m.terminated.Store(true)
+		}
+	}))
+	<-watching
+	return pid.Address
 }
