@@ -201,7 +201,7 @@ func TestStartChecksEveryPrivateFieldOfProtoactor(t *testing.T) {
 	system := actors.NewSystem()
 	for _, field := range protoactor.Fields() {
 		undo := protoactor.SimulateRename(field)
-		_, err := actors.Start(system, actors.Config{})
+		_, err := actors.Start(system, actors.Config{Insecure: true})
 		undo()
 		require.ErrorIs(t, err, actors.ErrProtoactor, field)
 	}

@@ -322,7 +322,7 @@ var documentedErrors = map[string]documented{
 	}},
 	"actors.ErrConfig":      {err: actors.ErrConfig, provoke: func(*scene) error { return errorOf(actors.Start(nil, actors.Config{})) }},
 	"actors.ErrTLSFiles":    {err: actors.ErrTLSFiles, provoke: func(*scene) error { return errorOf(actors.TLSFiles(actors.TLSPaths{})) }},
-	"actors.ErrSystemInUse": {err: actors.ErrSystemInUse, provoke: func(s *scene) error { return errorOf(actors.Start(s.a.System, actors.Config{})) }},
+	"actors.ErrSystemInUse": {err: actors.ErrSystemInUse, provoke: func(s *scene) error { return errorOf(actors.Start(s.a.System, actors.Config{Insecure: true})) }},
 	"rail.ErrUnknownNIC":    {err: rail.ErrUnknownNIC, provoke: func(s *scene) error { return s.a.Drain(s.t.Context(), "x") }},
 
 	// These need a faulty or older peer, device or build, or real NICs. Only their values are checked here.

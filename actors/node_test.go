@@ -43,7 +43,7 @@ func TestBadConfigsAreRefused(t *testing.T) {
 		"verbs":                      {rails(rail.Verbs("nosuch9", 1)), []string{"Rails: rail 0", "nosuch9/1"}},
 		"verbs with RequireTLS": {func(c *Config) {
 			c.TLS, c.RequireTLS, c.Rails = &tls.Config{Certificates: make([]tls.Certificate, 1)}, true, []rail.Binding{rail.Verbs("mlx5_0", 1)}
-		}, []string{"RequireTLS", "rail.Verbs"}},
+		}, []string{"RequireTLS", "verbs rail mlx5_0/1"}},
 		"unknown kind":             {rails(rail.Binding{Kind: "pigeon", Address: "x"}), []string{"Rails", "pigeon"}},
 		"advertise without a port": {func(c *Config) { c.Advertise = "example.org" }, []string{"Advertise", "example.org"}},
 		"advertise port 0":         {func(c *Config) { c.Advertise = "example.org:0" }, []string{"Advertise", "example.org:0"}},
@@ -142,8 +142,8 @@ func (n testNode) inboxAddress(t *testing.T) string {
 }
 
 func TestRailsAreDiscovered(t *testing.T) {
-	n, err := Start(quietSystem(), Config{})
-	require.NoError(t, err, "the zero Config is usable")
+	n, err := Start(quietSystem(), Config{Secret: []byte("a secret")})
+	require.NoError(t, err, "a secret is all that a Config needs")
 	require.NotEmpty(t, n.Address())
 	require.NoError(t, n.Shutdown(testContext(t)))
 }

@@ -32,9 +32,9 @@ func (c *Config) checkDiscovery() error {
 	switch err := rail.Verbs("any", 1, rail.WithFabric(c.RDMA.Fabric)).Validate(); {
 	case err != nil:
 		return refused("RDMA.Fabric", "invalid", err.Error())
-	case c.RDMA.Discover && c.RequireTLS:
-		return refused("RDMA.Discover", true, "RequireTLS is set, and verbs rails are not encrypted")
-	case !c.RDMA.Discover && c.RDMA.Fabric != rail.Fabric{}:
+	case c.RDMA.Discover:
+		return c.checkEncryptable("what RDMA.Discover finds", c.RDMA.kind())
+	case c.RDMA.Fabric != rail.Fabric{}:
 		return refused("RDMA.Fabric", "set", "it applies to discovered rails only: set Discover, or use rail.WithFabric")
 	}
 	return nil

@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"crypto/tls"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -36,7 +37,7 @@ func TestDiscoveredPortsJoinTheNamedRails(t *testing.T) {
 	for _, c := range []Config{
 		{RDMA: RDMAConfig{Fabric: rail.Fabric{DSCP: 26}}},
 		{RDMA: RDMAConfig{Discover: true, Fabric: rail.Fabric{DSCP: 64}}},
-		{RDMA: RDMAConfig{Discover: true}, RequireTLS: true},
+		{RDMA: RDMAConfig{Discover: true}, TLS: &tls.Config{}},
 	} {
 		require.ErrorIs(t, c.checkDiscovery(), ErrConfig)
 	}

@@ -115,10 +115,3 @@ func TestTLSFilesThatAreBroken(t *testing.T) {
 		return seen.Len() > 0
 	}, patience, 50*time.Millisecond)
 }
-
-// Neither secret nor TLS is said once where others can reach the node, and not where nobody can.
-func TestOpenNodeOnLoopbackIsNotWarnedOf(t *testing.T) {
-	core, seen := observer.New(zapcore.WarnLevel)
-	node(t, func(c *Config) { c.Secret, c.Logger = nil, zap.New(core) })
-	require.Zero(t, seen.FilterMessageSnippet("no Secret and no TLS").Len())
-}

@@ -387,38 +387,6 @@ func TestRequireTLSRefusesKindsThatCannotBeEncrypted(t *testing.T) {
 	require.NoError(t, m.Shutdown(t.Context()))
 }
 
-// A node that any host could join warns once, and names the first such listener. A node on loopback, or with a secret or TLS, does not.
-func TestUnprotectedListenerCausesOneWarning(t *testing.T) {
-	for name, c := range map[string]struct {
-		rails []string
-		with  func(*Config)
-		names string
-	}{
-		"loopback":    {rails: []string{"127.0.0.1:1", "[::1]:1"}},
-		"open":        {rails: []string{"192.0.2.1:1", "192.0.2.2:1"}, names: "192.0.2.1:1"},
-		"one is open": {rails: []string{"127.0.0.1:1", "[2001:db8::1]:1"}, names: "[2001:db8::1]:1"},
-		"secret":      {rails: []string{"192.0.2.1:1"}, with: func(c *Config) { c.Secret = callerSecret }},
-		"TLS":         {rails: []string{"192.0.2.1:1"}, with: func(c *Config) { c.TLS = nodeTLS(t, authority(t), "192.0.2.1") }},
-	} {
-		t.Run(name, func(t *testing.T) {
-			core, seen := observer.New(zap.WarnLevel)
-			g := newGround(t, railtest.KindPipe, 1) // it takes any address: no traffic leaves the process
-			var bindings []rail.Binding
-			for _, address := range c.rails {
-				bindings = append(bindings, rail.Binding{Kind: railtest.KindPipe, Address: address})
-			}
-			launch(t, g, bindings, func(cfg *Config) { cfg.Logger = zap.New(core) }, c.with)
-			lines := seen.FilterMessageSnippet("no Secret and no TLS").All()
-			if c.names == "" {
-				require.Empty(t, lines)
-				return
-			}
-			require.Len(t, lines, 1)
-			require.Equal(t, c.names, lines[0].ContextMap()["address"])
-		})
-	}
-}
-
 // A refusal is raised in package handshake, but applications match it by this package's type.
 func TestRefusedHandshakeIsARefusedError(t *testing.T) {
 	g := newGround(t, rail.KindTCP, 1)

@@ -41,6 +41,7 @@ func (c *Cluster) start(i int) *Node {
 	for _, change := range c.configure {
 		change(i, &cfg)
 	}
+	cfg.Insecure = cfg.Insecure || !cfg.RequireTLS // the network in memory has no TLS, and no strangers
 	cfg.Setup = c.setUp(n, cfg.Setup)
 	started := false
 	defer func() {

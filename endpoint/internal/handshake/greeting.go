@@ -80,7 +80,7 @@ func (n *Node) ReadGreeting(conn rail.Conn, peer string, needTLS bool) (Greeting
 	switch {
 	case !ok && n.RequireTLS:
 		return Greeting{}, n.refused(plain.GetNode(), wire.RefusalCode_INSECURE,
-			"RequireTLS is set, and this transport cannot be encrypted")
+			"this node requires TLS, and this transport cannot be encrypted")
 	case !ok || n.TLS == nil || !offered && !needTLS && !n.RequireTLS:
 		return Greeting{Challenge: plain}, nil
 	}

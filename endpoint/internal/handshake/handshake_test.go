@@ -3,6 +3,7 @@ package handshake
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -243,7 +244,9 @@ func TestClosedSessionsAreBoundedInNumberAndAge(t *testing.T) {
 
 func TestHardenAlsoAppliesToConfigsChosenPerClient(t *testing.T) {
 	perClient := &tls.Config{Certificates: make([]tls.Certificate, 1), MinVersion: tls.VersionTLS12}
-	cfg, err := Harden(&tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return perClient, nil }})
+	own := x509.NewCertPool()
+	choose := func(*tls.ClientHelloInfo) (*tls.Config, error) { return perClient, nil }
+	cfg, err := Harden(&tls.Config{RootCAs: own, GetConfigForClient: choose})
 	require.NoError(t, err)
 	chosen, err := cfg.GetConfigForClient(nil)
 	require.NoError(t, err)
@@ -251,6 +254,7 @@ func TestHardenAlsoAppliesToConfigsChosenPerClient(t *testing.T) {
 		require.EqualValues(t, tls.VersionTLS13, c.MinVersion)
 		require.Equal(t, tls.RequireAndVerifyClientCert, c.ClientAuth)
 		require.Equal(t, []string{alpnProtocol}, c.NextProtos)
+		require.Same(t, own, c.ClientCAs, "nil would mean the host's CAs")
 	}
 	require.EqualValues(t, tls.VersionTLS12, perClient.MinVersion, "the user's value is not modified")
 

@@ -29,9 +29,20 @@ type tlsState struct {
 // Harden returns a copy of a user's TLS configuration that requires TLS 1.3 and a certificate from both ends, and resumes no sessions.
 // It returns nil for nil.
 func Harden(cfg *tls.Config) (*tls.Config, error) {
-	switch {
-	case cfg == nil:
+	if cfg == nil {
 		return nil, nil
+	}
+	c, err := harden(cfg)
+	if err == nil && c.RootCAs == nil && !c.InsecureSkipVerify {
+		return nil, errors.New("no RootCAs, so any certificate that this host trusts would admit a peer " +
+			"(set RootCAs to your CA, or to x509.SystemCertPool() if that is intended)")
+	}
+	return c, err
+}
+
+// harden also serves the results of GetConfigForClient, which only accept connections and so need no RootCAs.
+func harden(cfg *tls.Config) (*tls.Config, error) {
+	switch {
 	case cfg.MaxVersion != 0 && cfg.MaxVersion < tls.VersionTLS13:
 		return nil, errors.New("MaxVersion is below the required TLS 1.3 (leave it 0)")
 	case len(cfg.Certificates) == 0 && cfg.GetCertificate == nil && cfg.GetConfigForClient == nil:
@@ -54,11 +65,23 @@ func Harden(cfg *tls.Config) (*tls.Config, error) {
 	if get := c.GetConfigForClient; get != nil {
 		c.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 			got, err := get(hello)
-			if err != nil {
+			if err != nil || got == nil {
 				return nil, err
 			}
-			return Harden(got)
+			return hardenChosen(got, c.ClientCAs)
 		}
+	}
+	return c, nil
+}
+
+// hardenChosen hardens a result of GetConfigForClient. If that names no CAs, the node's own apply, where crypto/tls would take the host's.
+func hardenChosen(cfg *tls.Config, own *x509.CertPool) (*tls.Config, error) {
+	c, err := harden(cfg)
+	if err != nil || c.ClientCAs != nil || c.ClientAuth != tls.RequireAndVerifyClientCert {
+		return c, err
+	}
+	if c.ClientCAs = own; own == nil && c.VerifyConnection == nil {
+		return nil, errors.New("GetConfigForClient returned no ClientCAs, so any certificate that this host trusts would admit a peer")
 	}
 	return c, nil
 }
