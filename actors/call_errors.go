@@ -174,7 +174,7 @@ func (s failureSerializer) Encode(message any) ([]byte, error) {
 		Builtin: matching(f.kind.sentinels()), Registered: matching(s.sentinels), Type: s.json.NameOf(f.err)}
 	if w.Type != "" {
 		var err error
-		if w.Value, err = json.Marshal(f.err); err != nil {
+		if w.Value, err = codec.MarshalJSON(f.err); err != nil {
 			return nil, fmt.Errorf("encoding an error of type %q: %w", w.Type, err)
 		}
 	}

@@ -40,7 +40,5 @@ func (n *Node) Decode(encoded []byte) (any, error) {
 	if size < 0 {
 		return nil, fmt.Errorf("%d bytes without the name of a type: %w", len(encoded), ErrBadPayload)
 	}
-	message, err := n.codec.Decode(name, encoded[size:], false)
-	n.warnOfUnknownJSON(nil, message, nil)
-	return message, err
+	return n.codec.Decode(name, encoded[size:], false)
 }

@@ -30,7 +30,7 @@ const (
 	// SerializerRaw sends a []byte or an rma.Ref as it is. Large slices are not copied, so do not modify one after sending it.
 	SerializerRaw = codec.SerializerRaw
 	// SerializerJSON encodes protobuf messages, the types in [Config.JSONTypes], and protoactor's *remote.JsonMessage (JSONMessage
-	// in later versions). A type that the receiver does not know arrives as the latter, with a warning for its first message.
+	// in later versions). The receiver refuses a type that it does not know, with [ErrUnknownType].
 	SerializerJSON = codec.SerializerJSON
 )
 
@@ -75,6 +75,9 @@ func (c *Config) checkSerializers() error {
 		}
 		if other := types[t]; other != "" {
 			return refused("JSONTypes", t, fmt.Sprintf("registered under two names, %q and %q", min(name, other), max(name, other)))
+		}
+		if err := codec.CheckJSON(t); err != nil {
+			return refused("JSONTypes", fmt.Sprintf("%q", name), err.Error())
 		}
 		types[t] = name
 	}

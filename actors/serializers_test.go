@@ -4,18 +4,17 @@ import (
 	"bytes"
 	"encoding/gob"
 	"errors"
+	"reflect"
 	"testing"
 	"unsafe"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
+	"github.com/asynkron/protoactor-go/remote"
 	"github.com/stretchr/testify/require"
-	"go.uber.org/zap"
-	"go.uber.org/zap/zaptest/observer"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"railyard/internal/protoactor/remoting"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"
@@ -105,12 +104,11 @@ func testMessagesGoByTheirSerializer(t *testing.T) {
 	require.Equal(t, "point", next(t, here.encoded, "gob's work"))
 	require.Equal(t, "point", next(t, there.decoded, "gob's work"))
 	require.Equal(t, []byte{}, append([]byte{}, sent([]byte{}).([]byte)...))
-	require.Equal(t, remoting.NewJSON("unknown.there", `{"a":1}`),
-		sent(remoting.NewJSON("unknown.there", `{"a":1}`)))
+	require.Equal(t, &order{ID: 3}, sent(genericJSON(t, "order", `{"ID":3}`)))
 	// By header, which protobuf messages otherwise do not need.
 	require.Equal(t, "as JSON", textOf(t, sent(headed(SerializerJSON, text("as JSON")))))
 	require.Equal(t, "a wrapper's JSON", textOf(t,
-		sent(remoting.NewJSON("google.protobuf.StringValue", `"a wrapper's JSON"`))))
+		sent(genericJSON(t, "google.protobuf.StringValue", `"a wrapper's JSON"`))))
 	require.Equal(t, "plain", textOf(t, sent(headed(SerializerProtobuf, text("plain")))))
 	require.Empty(t, there.decoded)
 	require.Equal(t, &point{X: 5}, sent(headed("gob", text("12345"))))
@@ -124,23 +122,13 @@ func testMessagesGoByTheirSerializer(t *testing.T) {
 	require.Equal(t, "its own header wins", textOf(t, next(t, got, "the message").message))
 }
 
-func TestACallOfAnUnregisteredJSONTypeIsDeliveredAndLogged(t *testing.T) {
-	virtually(t, func(t *testing.T) {
-		core, logs := observer.New(zap.WarnLevel)
-		a := node(t, func(c *Config) { c.JSONTypes = map[string]any{"order": order{}} })
-		b := node(t, func(c *Config) { c.Logger = zap.New(core) })
-		gateway := b.sys.Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
-			if _, _, ok := remoting.AsJSON(c.Message()); ok {
-				c.Respond(c.Message())
-			}
-		}))
-		for id := range 3 {
-			reply, err := a.Ask(testContext(t), b.at(gateway.Id), order{ID: id})
-			require.NoError(t, err)
-			require.Equal(t, order{ID: id}, reply)
-		}
-		require.Equal(t, 1, logs.FilterMessageSnippet("JSONTypes").FilterField(zap.String("type", "order")).Len())
-	})
+// genericJSON returns protoactor's message for JSON of an unknown type, whose name depends on its version.
+func genericJSON(t *testing.T, typeName, text string) any {
+	t.Helper()
+	message, err := remote.Deserialize([]byte(text), "no such type", 1)
+	require.NoError(t, err)
+	reflect.ValueOf(message).Elem().FieldByName("TypeName").SetString(typeName)
+	return message
 }
 
 // Raw bytes that are too large for a batch are neither copied when they are sent nor when they come.
@@ -213,8 +201,9 @@ func TestWhatSerializersCannotRead(t *testing.T) {
 		"it makes nothing":    {b, &point{X: 2}, ErrBadPayload, "returned nil"},
 		"it fails":            {b, &point{X: 3}, ErrBadPayload, "torn"},
 		"other JSON":          {b, order{ID: 1}, ErrBadPayload, "order"},
-		"no JSON":             {b, remoting.NewJSON("x", "{"), ErrBadPayload, "JSON"},
-		"no JSON of its type": {b, remoting.NewJSON("google.protobuf.BoolValue", "7"), ErrBadPayload, "BoolValue"},
+		"no JSON":             {b, genericJSON(t, "order", "{"), ErrBadPayload, "order"},
+		"no such JSON type":   {b, genericJSON(t, "x", "{}"), ErrUnknownType, "json"},
+		"no JSON of its type": {b, genericJSON(t, "google.protobuf.BoolValue", "7"), ErrBadPayload, "BoolValue"},
 		"a batch of unknown types": {b, &cluster.PubSubBatchTransport{TypeNames: []string{"no.such"},
 			Envelopes: []*cluster.PubSubEnvelope{{}}}, ErrBadPayload, "PubSubBatchTransport"},
 		"a batch that points nowhere": {b, &cluster.PubSubBatchTransport{Envelopes: []*cluster.PubSubEnvelope{{TypeId: 7}}},

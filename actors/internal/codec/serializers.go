@@ -2,8 +2,8 @@ package codec
 
 import (
 	"encoding/json"
-	"errors"
 	"reflect"
+	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
@@ -124,13 +124,16 @@ func (j *jsonText) TypeName(message any) string {
 func (j *jsonText) Encode(message any) ([]byte, error) {
 	if j.names[reflect.TypeOf(message)] == "" {
 		if _, text, ok := remoting.AsJSON(message); ok {
+			if !utf8.ValidString(text) {
+				return nil, errNotUTF8
+			}
 			return []byte(text), nil
 		}
 		if m, ok := message.(proto.Message); ok {
 			return protojson.Marshal(m)
 		}
 	}
-	return json.Marshal(message)
+	return MarshalJSON(message)
 }
 
 func (j *jsonText) Decode(typeName string, payload []byte) (any, error) {
@@ -141,10 +144,7 @@ func (j *jsonText) Decode(typeName string, payload []byte) (any, error) {
 		m := mt.New().Interface()
 		return m, protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(payload, m)
 	}
-	if !json.Valid(payload) {
-		return nil, errors.New("invalid JSON")
-	}
-	return remoting.NewJSON(typeName, string(payload)), nil
+	return nil, ErrUnknownType
 }
 
 func decodeJSON(t reflect.Type, payload []byte) (any, error) {

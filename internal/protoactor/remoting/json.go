@@ -33,15 +33,7 @@ func findJSON() (jsonLayout, error) {
 	return jsonLayout{}, fmt.Errorf("the remote's JSON message %T has an unknown layout", sample)
 }
 
-// NewJSON returns protoactor's message for JSON of an unregistered type.
-func NewJSON(typeName, text string) any {
-	m := reflect.New(jsonMessage.pointer.Elem())
-	m.Elem().Field(jsonMessage.name).SetString(typeName)
-	m.Elem().Field(jsonMessage.text).SetString(text)
-	return m.Interface()
-}
-
-// AsJSON returns the fields of such a message, and reports whether message is one.
+// AsJSON returns the fields of protoactor's generic JSON message, and reports whether message is one.
 func AsJSON(message any) (typeName, text string, ok bool) {
 	if reflect.TypeOf(message) != jsonMessage.pointer || reflect.ValueOf(message).IsNil() {
 		return "", "", false

@@ -11,7 +11,8 @@ import (
 func TestPrivateFieldsAreFound(t *testing.T) { require.NoError(t, Check()) }
 
 func TestJSONIsProtoactorsOwnType(t *testing.T) {
-	m := NewJSON("shop.Order", `{"n":1}`)
+	m, err := remote.Deserialize([]byte(`{"n":1}`), "shop.Order", 1)
+	require.NoError(t, err)
 	encoded, encodedName, err := remote.Serialize(m, 1)
 	require.NoError(t, err)
 	name, text, ok := AsJSON(m)

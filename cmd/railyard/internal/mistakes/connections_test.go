@@ -91,7 +91,7 @@ var connections = []connectionMistake{
 	{"A JSON type has only unexported fields", func(s *site) {
 		type counter struct{ value int }
 		types := map[string]any{"counter": counter{value: 7}, "ping": struct{}{}, "time": time.Time{}, "order": &order{}}
-		s.logs(s.start(actors.Config{JSONTypes: types}).log.FilterLevelExact(zap.WarnLevel), "type")
+		s.returns(s.t, errorOf(actors.Start(quietSystem(), actors.Config{Rails: []rail.Binding{rail.TCP(loopback + ":0")}, JSONTypes: types})))
 	}},
 }
 

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
@@ -37,11 +36,7 @@ var setups = []connectionMistake{
 	}},
 	{"A map's keys are structs", func(s *site) {
 		type grid struct{ Cells map[order]int }
-		client := s.start(actors.Config{JSONTypes: map[string]any{"grid": grid{}}})
-		to := actor.NewPID(s.server(actors.Config{}).Address(), "store")
-		text, _, found := strings.Cut(client.Send(s.t.Context(), to, grid{map[order]int{{1}: 1}}).Error(), ": json: ")
-		require.True(s.t, found)
-		s.print(text + ": (encoding/json's text, which depends on the Go release)")
+		s.registers(grid{})
 	}},
 	{"A PID's name and address are swapped", func(s *site) {
 		s.returns(s.t, errorOf(s.start(actors.Config{}).Ask(s.t.Context(), actor.NewPID("board", loopback+":7400"), hello)))
@@ -83,5 +78,6 @@ var setups = []connectionMistake{
 }
 
 func (s *site) registers(message any) {
-	s.logs(s.start(actors.Config{JSONTypes: map[string]any{"message": message}}).log.FilterLevelExact(zap.WarnLevel), "type", "fields")
+	cfg := actors.Config{Rails: []rail.Binding{rail.TCP(loopback + ":0")}, JSONTypes: map[string]any{"message": message}}
+	s.returns(s.t, errorOf(actors.Start(quietSystem(), cfg)))
 }
