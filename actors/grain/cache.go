@@ -9,7 +9,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
 
-	"railyard/actors/internal/nodeapi"
 	"railyard/internal/protoactor"
 )
 
@@ -18,29 +17,25 @@ import (
 // caches has a PidCache for each number of dots in a kind. A cache joins identity and kind with a dot, so a single one would have one key
 // for ("a.b", "c") and ("a", "b.c"). Kinds without a dot use the cluster's own. It is safe for concurrent use.
 type caches struct {
-	hooks    *nodeapi.Hooks
 	template cluster.Cluster
-	eager    cluster.IdentityLookup
 	plain    *cache
 	dotted   sync.Map // *cache by number of dots
+	// isBareRoot reports whether a sender would pass a message on as it is.
+	isBareRoot func(actor.SenderContext) bool
 }
 
-// cache is a PidCache, and the standard cluster.Contexts that use it. That for Request has the eager lookup.
+// cache is a PidCache, and a standard cluster.Context that uses it.
 type cache struct {
 	*cluster.PidCacheValue
-	requests, futures func() cluster.Context
+	requests func() cluster.Context
 }
 
 func (s *caches) newCache(pids *cluster.PidCacheValue) *cache {
-	contextWith := func(lookup cluster.IdentityLookup) func() cluster.Context {
-		return sync.OnceValue(func() cluster.Context {
-			c := s.template
-			c.PidCache = pids
-			c.IdentityLookup = lookup
-			return c.Config.ClusterContextProducer(&c)
-		})
-	}
-	return &cache{pids, contextWith(s.eager), contextWith(s.template.IdentityLookup)}
+	return &cache{pids, sync.OnceValue(func() cluster.Context {
+		c := s.template
+		c.PidCache = pids
+		return c.Config.ClusterContextProducer(&c)
+	})}
 }
 
 func (s *caches) of(kind string) *cache {
@@ -78,16 +73,20 @@ func mayBe(pid *actor.PID, identity string) bool {
 }
 
 // install has the cluster's Request and RequestFuture use the caches, unless the application has its own cluster.Context.
-func (s *caches) install(c *cluster.Cluster, eager cluster.IdentityLookup) error {
+func (s *caches) install(l *lookup) (err error) {
+	c := l.cluster
 	s.template = *c
-	s.eager = eager
+	s.template.IdentityLookup = eagerLookup{l}
 	s.plain = s.newCache(c.PidCache)
+	if s.isBareRoot, err = protoactor.BareRoot(c.ActorSystem); err != nil {
+		return err
+	}
 	field, err := protoactor.ClusterContext[cluster.Context](c)
 	if err != nil {
 		return err
 	}
 	if _, standard := (*field).(*cluster.DefaultContext); standard {
-		*field = newRequests(s, cluster.Context.RequestFuture, actor.NewFuture)
+		*field = newRequests(l, actor.NewFuture)
 	}
 	return nil
 }

@@ -17,12 +17,6 @@ func RunsActor(function string) bool {
 // RunsPool reports whether a function, named as in a stack trace, belongs to the actor that spawns a pool's routees.
 func RunsPool(function string) bool { return strings.Contains(function, "/router.(*poolRouterActor).") }
 
-// IsStandardContext reports whether a context is protoactor's, or that of an actor's hooks.
-func IsStandardContext(c actor.SenderContext) bool {
-	_, hooks := c.(*decorator)
-	return hooks || IsOwnType(reflect.TypeOf(c))
-}
-
 // IsOwnType reports whether protoactor defines a type, or the one that it points to.
 func IsOwnType(t reflect.Type) bool {
 	if t.Kind() == reflect.Pointer {
