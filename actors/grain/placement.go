@@ -102,7 +102,7 @@ func (p *placement) adopt(members *view, leaving func(*cluster.Member) bool) {
 	if p.leaving {
 		p.heirs.Store(v.view)
 	}
-	p.claims.quorum = p.hooks.Status().Quorum
+	p.claims.quorum = int(p.hooks.Quorum.Load())
 	p.claims.change(v)
 	for _, a := range p.grains {
 		if !p.stopping[a] && v.owner(a.id) != self {

@@ -73,14 +73,17 @@ func (r *roster) allConfirm(now time.Time, address string) bool {
 		}
 		votes++
 	}
-	return votes >= r.cfg.Quorum
+	return votes >= r.quorum()
 }
 
 // mayRemove reports whether a member has been silent for long enough, while this node had a quorum, and the others miss it too.
 func (r *roster) mayRemove(now time.Time, address string) bool {
 	longer := Config{Timeout: max(r.cfg.Timeout, r.peers[address].timeout)} // an older member's lease follows its own Timeout
 	leaseOver := r.silentFor(now, address, longer.removeAfter())
-	inMajority := r.hasQuorum() && now.Sub(r.since) >= r.cfg.Timeout
+	inMajority := r.hasQuorum() && now.Sub(r.since) >= r.cfg.Timeout && (!r.client || r.hearsQuorum(now))
+	if leaseOver && r.keepsOut(now, r.peers[address]) {
+		return true
+	}
 	return leaseOver && inMajority && (!r.peers[address].alive() || r.allConfirm(now, address))
 }
 

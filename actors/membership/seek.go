@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"railyard/actors"
@@ -55,6 +56,9 @@ func (s *seeker) call(addresses string) {
 	case errors.Is(err, endpoint.ErrOwnAddress):
 		s.report.calledSeed(addresses, seedResult{})
 	case err != nil:
+		if errors.Is(err, syscall.ECONNREFUSED) {
+			s.roster.noteExit(addresses)
+		}
 		s.report.calledSeed(addresses, seedResult{err: err})
 	case s.roster.knows(e.Address()):
 		s.report.calledSeed(addresses, seedResult{address: e.Address()})

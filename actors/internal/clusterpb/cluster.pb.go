@@ -136,6 +136,7 @@ type Signal struct {
 	Silent        []string `protobuf:"bytes,13,rep,name=silent,proto3" json:"silent,omitempty"`
 	Records       uint32   `protobuf:"varint,14,opt,name=records,proto3" json:"records,omitempty"`   // in an answer: how many a state exchange with the answerer would yield
 	Stranded      bool     `protobuf:"varint,15,opt,name=stranded,proto3" json:"stranded,omitempty"` // it counts as silence: the sender is a client or too few answer it, or this is passed on
+	Peak          uint32   `protobuf:"varint,16,opt,name=peak,proto3" json:"peak,omitempty"`         // the most members that the sender has seen at once, less those that it knows to have ended
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -275,6 +276,13 @@ func (x *Signal) GetStranded() bool {
 	return false
 }
 
+func (x *Signal) GetPeak() uint32 {
+	if x != nil {
+		return x.Peak
+	}
+	return 0
+}
+
 // Record describes one process of a member.
 type Record struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -397,6 +405,76 @@ func (x *Records) GetRecords() []*Record {
 	return nil
 }
 
+// Subscriptions is sent as bytes, which every release can decode, to the nodes that renew them when their topics move.
+type Subscriptions struct {
+	state   protoimpl.MessageState `protogen:"open.v1"`
+	Entries []*Subscriptions_Entry `protobuf:"bytes,1,rep,name=entries,proto3" json:"entries,omitempty"`
+	// The rest is set if the entries are news, and so replace what the receiver has.
+	Told              []string `protobuf:"bytes,2,rep,name=told,proto3" json:"told,omitempty"`                                                    // the addresses of all receivers
+	ActivationAddress string   `protobuf:"bytes,3,opt,name=activation_address,json=activationAddress,proto3" json:"activation_address,omitempty"` // with activation_id, the topic's activation that has confirmed them
+	ActivationId      string   `protobuf:"bytes,4,opt,name=activation_id,json=activationId,proto3" json:"activation_id,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *Subscriptions) Reset() {
+	*x = Subscriptions{}
+	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Subscriptions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Subscriptions) ProtoMessage() {}
+
+func (x *Subscriptions) ProtoReflect() protoreflect.Message {
+	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Subscriptions.ProtoReflect.Descriptor instead.
+func (*Subscriptions) Descriptor() ([]byte, []int) {
+	return file_actors_internal_clusterpb_cluster_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Subscriptions) GetEntries() []*Subscriptions_Entry {
+	if x != nil {
+		return x.Entries
+	}
+	return nil
+}
+
+func (x *Subscriptions) GetTold() []string {
+	if x != nil {
+		return x.Told
+	}
+	return nil
+}
+
+func (x *Subscriptions) GetActivationAddress() string {
+	if x != nil {
+		return x.ActivationAddress
+	}
+	return ""
+}
+
+func (x *Subscriptions) GetActivationId() string {
+	if x != nil {
+		return x.ActivationId
+	}
+	return ""
+}
+
 // Claim says which grains a member may be running: those that it owns in its view, and those that are stopping. The request for it is
 // a google.protobuf.Empty, which every release can decode. Once a reply has shown that the member is later than v0.10.0, there are two
 // further requests: a Claim, which tells it who leaves, and a cluster.ClusterIdentity, to which a google.protobuf.BoolValue says whether
@@ -415,7 +493,7 @@ type Claim struct {
 
 func (x *Claim) Reset() {
 	*x = Claim{}
-	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[4]
+	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -427,7 +505,7 @@ func (x *Claim) String() string {
 func (*Claim) ProtoMessage() {}
 
 func (x *Claim) ProtoReflect() protoreflect.Message {
-	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[4]
+	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -440,7 +518,7 @@ func (x *Claim) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claim.ProtoReflect.Descriptor instead.
 func (*Claim) Descriptor() ([]byte, []int) {
-	return file_actors_internal_clusterpb_cluster_proto_rawDescGZIP(), []int{4}
+	return file_actors_internal_clusterpb_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Claim) GetViewHash() uint64 {
@@ -485,6 +563,98 @@ func (x *Claim) GetAskEach() bool {
 	return false
 }
 
+type Subscriptions_Entry struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Topic         string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	Address       string                 `protobuf:"bytes,2,opt,name=address,proto3" json:"address,omitempty"` // with id, the subscriber's PID
+	Id            string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	Kind          string                 `protobuf:"bytes,4,opt,name=kind,proto3" json:"kind,omitempty"` // with identity, the subscriber if it is a grain
+	Identity      string                 `protobuf:"bytes,5,opt,name=identity,proto3" json:"identity,omitempty"`
+	Stamp         int64                  `protobuf:"varint,6,opt,name=stamp,proto3" json:"stamp,omitempty"` // of two entries for one subscription, that with the higher one is the later
+	Ended         bool                   `protobuf:"varint,7,opt,name=ended,proto3" json:"ended,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Subscriptions_Entry) Reset() {
+	*x = Subscriptions_Entry{}
+	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Subscriptions_Entry) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Subscriptions_Entry) ProtoMessage() {}
+
+func (x *Subscriptions_Entry) ProtoReflect() protoreflect.Message {
+	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Subscriptions_Entry.ProtoReflect.Descriptor instead.
+func (*Subscriptions_Entry) Descriptor() ([]byte, []int) {
+	return file_actors_internal_clusterpb_cluster_proto_rawDescGZIP(), []int{4, 0}
+}
+
+func (x *Subscriptions_Entry) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *Subscriptions_Entry) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *Subscriptions_Entry) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Subscriptions_Entry) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *Subscriptions_Entry) GetIdentity() string {
+	if x != nil {
+		return x.Identity
+	}
+	return ""
+}
+
+func (x *Subscriptions_Entry) GetStamp() int64 {
+	if x != nil {
+		return x.Stamp
+	}
+	return 0
+}
+
+func (x *Subscriptions_Entry) GetEnded() bool {
+	if x != nil {
+		return x.Ended
+	}
+	return false
+}
+
 type Claim_Member struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Host          string                 `protobuf:"bytes,1,opt,name=host,proto3" json:"host,omitempty"`
@@ -497,7 +667,7 @@ type Claim_Member struct {
 
 func (x *Claim_Member) Reset() {
 	*x = Claim_Member{}
-	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[5]
+	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -509,7 +679,7 @@ func (x *Claim_Member) String() string {
 func (*Claim_Member) ProtoMessage() {}
 
 func (x *Claim_Member) ProtoReflect() protoreflect.Message {
-	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[5]
+	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -522,7 +692,7 @@ func (x *Claim_Member) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Claim_Member.ProtoReflect.Descriptor instead.
 func (*Claim_Member) Descriptor() ([]byte, []int) {
-	return file_actors_internal_clusterpb_cluster_proto_rawDescGZIP(), []int{4, 0}
+	return file_actors_internal_clusterpb_cluster_proto_rawDescGZIP(), []int{5, 0}
 }
 
 func (x *Claim_Member) GetHost() string {
@@ -559,7 +729,7 @@ const file_actors_internal_clusterpb_cluster_proto_rawDesc = "" +
 	"\n" +
 	"'actors/internal/clusterpb/cluster.proto\x12\x10railyard.cluster\"\x1c\n" +
 	"\x06Packet\x12\x12\n" +
-	"\x04data\x18\x01 \x01(\fR\x04data\"\xc2\x03\n" +
+	"\x04data\x18\x01 \x01(\fR\x04data\"\xd6\x03\n" +
 	"\x06Signal\x121\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1d.railyard.cluster.Signal.KindR\x04kind\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
@@ -577,7 +747,8 @@ const file_actors_internal_clusterpb_cluster_proto_rawDesc = "" +
 	"timeout_ns\x18\f \x01(\x03R\ttimeoutNs\x12\x16\n" +
 	"\x06silent\x18\r \x03(\tR\x06silent\x12\x18\n" +
 	"\arecords\x18\x0e \x01(\rR\arecords\x12\x1a\n" +
-	"\bstranded\x18\x0f \x01(\bR\bstranded\")\n" +
+	"\bstranded\x18\x0f \x01(\bR\bstranded\x12\x12\n" +
+	"\x04peak\x18\x10 \x01(\rR\x04peak\")\n" +
 	"\x04Kind\x12\b\n" +
 	"\x04PING\x10\x00\x12\n" +
 	"\n" +
@@ -590,7 +761,20 @@ const file_actors_internal_clusterpb_cluster_proto_rawDesc = "" +
 	"\x05kinds\x18\x04 \x03(\tR\x05kinds\x12\x1c\n" +
 	"\taddresses\x18\x05 \x03(\tR\taddresses\"=\n" +
 	"\aRecords\x122\n" +
-	"\arecords\x18\x01 \x03(\v2\x18.railyard.cluster.RecordR\arecords\"\xcf\x02\n" +
+	"\arecords\x18\x01 \x03(\v2\x18.railyard.cluster.RecordR\arecords\"\xde\x02\n" +
+	"\rSubscriptions\x12?\n" +
+	"\aentries\x18\x01 \x03(\v2%.railyard.cluster.Subscriptions.EntryR\aentries\x12\x12\n" +
+	"\x04told\x18\x02 \x03(\tR\x04told\x12-\n" +
+	"\x12activation_address\x18\x03 \x01(\tR\x11activationAddress\x12#\n" +
+	"\ractivation_id\x18\x04 \x01(\tR\factivationId\x1a\xa3\x01\n" +
+	"\x05Entry\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x18\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12\x12\n" +
+	"\x04kind\x18\x04 \x01(\tR\x04kind\x12\x1a\n" +
+	"\bidentity\x18\x05 \x01(\tR\bidentity\x12\x14\n" +
+	"\x05stamp\x18\x06 \x01(\x03R\x05stamp\x12\x14\n" +
+	"\x05ended\x18\a \x01(\bR\x05ended\"\xcf\x02\n" +
 	"\x05Claim\x12\x1b\n" +
 	"\tview_hash\x18\x01 \x01(\x04R\bviewHash\x128\n" +
 	"\amembers\x18\x02 \x03(\v2\x1e.railyard.cluster.Claim.MemberR\amembers\x12\x1a\n" +
@@ -619,25 +803,28 @@ func file_actors_internal_clusterpb_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_actors_internal_clusterpb_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_actors_internal_clusterpb_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_actors_internal_clusterpb_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_actors_internal_clusterpb_cluster_proto_goTypes = []any{
-	(Signal_Kind)(0),     // 0: railyard.cluster.Signal.Kind
-	(*Packet)(nil),       // 1: railyard.cluster.Packet
-	(*Signal)(nil),       // 2: railyard.cluster.Signal
-	(*Record)(nil),       // 3: railyard.cluster.Record
-	(*Records)(nil),      // 4: railyard.cluster.Records
-	(*Claim)(nil),        // 5: railyard.cluster.Claim
-	(*Claim_Member)(nil), // 6: railyard.cluster.Claim.Member
+	(Signal_Kind)(0),            // 0: railyard.cluster.Signal.Kind
+	(*Packet)(nil),              // 1: railyard.cluster.Packet
+	(*Signal)(nil),              // 2: railyard.cluster.Signal
+	(*Record)(nil),              // 3: railyard.cluster.Record
+	(*Records)(nil),             // 4: railyard.cluster.Records
+	(*Subscriptions)(nil),       // 5: railyard.cluster.Subscriptions
+	(*Claim)(nil),               // 6: railyard.cluster.Claim
+	(*Subscriptions_Entry)(nil), // 7: railyard.cluster.Subscriptions.Entry
+	(*Claim_Member)(nil),        // 8: railyard.cluster.Claim.Member
 }
 var file_actors_internal_clusterpb_cluster_proto_depIdxs = []int32{
 	0, // 0: railyard.cluster.Signal.kind:type_name -> railyard.cluster.Signal.Kind
 	3, // 1: railyard.cluster.Records.records:type_name -> railyard.cluster.Record
-	6, // 2: railyard.cluster.Claim.members:type_name -> railyard.cluster.Claim.Member
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	7, // 2: railyard.cluster.Subscriptions.entries:type_name -> railyard.cluster.Subscriptions.Entry
+	8, // 3: railyard.cluster.Claim.members:type_name -> railyard.cluster.Claim.Member
+	4, // [4:4] is the sub-list for method output_type
+	4, // [4:4] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_actors_internal_clusterpb_cluster_proto_init() }
@@ -645,14 +832,14 @@ func file_actors_internal_clusterpb_cluster_proto_init() {
 	if File_actors_internal_clusterpb_cluster_proto != nil {
 		return
 	}
-	file_actors_internal_clusterpb_cluster_proto_msgTypes[4].OneofWrappers = []any{}
+	file_actors_internal_clusterpb_cluster_proto_msgTypes[5].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_actors_internal_clusterpb_cluster_proto_rawDesc), len(file_actors_internal_clusterpb_cluster_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   6,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

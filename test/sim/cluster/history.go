@@ -29,6 +29,8 @@ type profile struct {
 	polling bool
 	// site replaces the world by a site.
 	site bool
+	// scaling gives a cluster of any size a Quorum of 2.
+	scaling bool
 }
 
 var profiles = map[string]profile{
@@ -43,6 +45,7 @@ var profiles = map[string]profile{
 	"cuts":    {episodes: []func(*world){(*world).shortCut}},
 	"leaves":  {episodes: []func(*world){func(w *world) { w.leaveAmid(w.pick(w.nodes(true), 1)[0]) }}},
 	"restart": {episodes: []func(*world){(*world).restartAll}},
+	"scaling": {episodes: []func(*world){(*world).scale}, scaling: true},
 	"polling": {episodes: []func(*world){(*world).planned, (*world).mixed, (*world).mixed}, polling: true},
 }
 
@@ -50,7 +53,7 @@ var profiles = map[string]profile{
 func (w *world) run(t *testing.T) {
 	w.size = 3 + w.rand.IntN(5)
 	w.habits = newHabits(w.rand)
-	if w.registry == nil {
+	if w.registry == nil && !w.profile.scaling {
 		w.visitors = []int{0, 0, 0, 0, 0, 0, 4, 4, 4, 25, 25, 100}[w.rand.IntN(12)]
 	}
 	w.build(t)
@@ -63,6 +66,9 @@ func (w *world) run(t *testing.T) {
 	for range episodes {
 		w.profile.episodes[w.rand.IntN(len(w.profile.episodes))](w)
 		w.repair()
+		if w.profile.scaling { // it has several steps of its own
+			break
+		}
 	}
 	w.end()
 	w.checkSums()

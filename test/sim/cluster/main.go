@@ -3,6 +3,7 @@
 //	go run ./test/sim/cluster --seeds 300         3 to 7 members under joins, leaves, kills, cuts, partitions and saturated links
 //	go run ./test/sim/cluster --profile polling   joins, leaves and kills with a provider whose members learn of them at different times
 //	go run ./test/sim/cluster --profile site      reused addresses, a second cluster, jobs, links that half work, and mixed timeouts
+//	go run ./test/sim/cluster --profile scaling   a Quorum of 2 in clusters that grow and shrink, and are split again and again
 //	go run ./test/sim/cluster --jobs 3600         what an hour of short-lived clients leaves behind
 //	go run ./test/sim/cluster --disthash          protoactor's lookup, which must fail
 //	go run ./test/sim/cluster --members 50        how long a large cluster takes to form and to recover, and its idle traffic
@@ -41,7 +42,8 @@ func main() {
 	from := flag.Uint64("from", 1, "the first seed")
 	seeds := flag.Uint64("seeds", 100, "how many seeds to run")
 	name := flag.String("profile", "",
-		`"planned", "busy", "outages", "cuts", "leaves" or "restart" runs only such episodes; "polling" and "site" change the world`)
+		`"planned", "busy", "outages", "cuts", "leaves" or "restart" runs only such episodes; `+
+			`"polling", "site" and "scaling" change the world`)
 	disthash := flag.Bool("disthash", false, "use protoactor's lookup")
 	only := flag.String("shape", "", "the busy grains have only the shapes whose names contain this")
 	members := flag.Int("members", 0, "run no seeds, but measure a cluster of this size")

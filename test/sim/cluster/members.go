@@ -32,13 +32,15 @@ type member struct {
 	dead      bool
 }
 
+const maxSeeds = 6
+
 // seeds are a quorum's addresses or more, so that any quorum has one of them.
 func (w *world) seeds() discovery.Finder {
 	var seeds []string
-	for i := range w.size - w.quorum() + 1 {
+	for i := range min(w.size-w.quorum()+1, maxSeeds) {
 		seeds = append(seeds, w.Address(i, 0)+","+w.Address(i, 1))
 	}
-	return discovery.Static(seeds[:min(len(seeds), 4)]...)
+	return discovery.Static(seeds...)
 }
 
 // join runs in a node's Config.Setup.

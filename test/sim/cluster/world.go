@@ -65,7 +65,13 @@ func newWorld(seed uint64, all *totals) *world {
 		programs: make(map[string]*program), ledger: newLedger()}
 }
 
-func (w *world) quorum() int { return w.size/2 + 1 }
+// quorum is the setting of all nodes.
+func (w *world) quorum() int {
+	if w.profile.scaling {
+		return 2
+	}
+	return w.size/2 + 1
+}
 
 func (w *world) logLocked(format string, args ...any) {
 	fmt.Fprintf(&w.trace, "%8.3f %s\n", time.Since(w.began).Seconds(), fmt.Sprintf(format, args...))
