@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+	"github.com/asynkron/protoactor-go/cluster"
 
 	"railyard/actors"
 	"railyard/actors/internal/nodeapi"
@@ -42,6 +43,10 @@ func (l *lookup) call(pid *actor.PID, message any, timeout time.Duration) result
 		request.Header = header.ToMap()
 	}
 	request.SetHeader(local.TimeoutHeader, strconv.FormatInt(int64(timeout), 10))
+	switch body.(type) {
+	case *cluster.SubscribeRequest, *cluster.UnsubscribeRequest:
+		request.SetHeader(heldHeader, original)
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	reply, err := l.node.Ask(nodeapi.Attempt(undisclosed{ctx}, timeout), pid, request)

@@ -90,6 +90,7 @@ func (p *placement) Receive(c actor.Context) {
 func (p *placement) adopt(members *view, leaving func(*cluster.Member) bool) {
 	self := p.node.Address()
 	p.claims.current.end()
+	p.changed.Store(new(time.Now()))
 	v := own(p.life, members.withLeavers(func(m *cluster.Member) bool {
 		if m.Address() == self {
 			return p.leaving

@@ -94,8 +94,8 @@ func TestOnlyAMajorityGoesOn(t *testing.T) {
 		f.requirePaused(0, 1)
 		f.requireServing(2, 3, 4)
 		status := f.Node(0).Snapshot().Cluster
-		require.Equal(t, 3, status.Quorum)
-		require.Contains(t, status.NoQuorum, "a majority of the members is 3, but the number that answer is 2")
+		require.Equal(f.t, 3, status.Quorum)
+		require.Contains(f.t, status.NoQuorum, "a majority of the members is 3, but the number that answer is 2")
 
 		f.Restart(1) // it learns the cluster's size from the other
 		time.Sleep(12 * time.Second)
@@ -117,7 +117,7 @@ func TestAMemberThatWasAQuorumByItselfNeedsTheNextOne(t *testing.T) {
 		f.requirePaused(0, 1)
 		f.Heal()
 		time.Sleep(5 * time.Second)
-		require.NoError(t, f.Stop(1))
+		require.NoError(f.t, f.Stop(1))
 		time.Sleep(time.Minute)
 		f.requireServing(0)
 	})
@@ -125,7 +125,7 @@ func TestAMemberThatWasAQuorumByItselfNeedsTheNextOne(t *testing.T) {
 
 func TestAClusterShrinksToItsQuorum(t *testing.T) {
 	for name, end := range map[string]func(*fleet, int){
-		"stop": func(f *fleet, i int) { require.NoError(t, f.Stop(i)) },
+		"stop": func(f *fleet, i int) { require.NoError(f.t, f.Stop(i)) },
 		"crash": func(f *fleet, i int) {
 			f.Kill(i)
 			time.Sleep(12 * time.Second)
@@ -138,7 +138,7 @@ func TestAClusterShrinksToItsQuorum(t *testing.T) {
 					f.requireServing(0, 1)
 				}
 				time.Sleep(5 * time.Second)
-				require.Zero(t, f.Node(0).Snapshot().Cluster.QuorumLosses)
+				require.Zero(f.t, f.Node(0).Snapshot().Cluster.QuorumLosses)
 			})
 		})
 	}
@@ -147,14 +147,14 @@ func TestAClusterShrinksToItsQuorum(t *testing.T) {
 func TestReplacementsDoNotRaiseTheQuorum(t *testing.T) {
 	onFleet(t, 6, 3, 2, func(f *fleet) {
 		f.Restart(3) // a deployment starts a member before it stops one
-		require.NoError(t, f.Stop(2))
+		require.NoError(f.t, f.Stop(2))
 		f.Partition(3) // a host is lost, and replaced at once
 		f.Restart(4)
 		time.Sleep(12 * time.Second)
 		f.Kill(4)
 		time.Sleep(12 * time.Second)
 		f.requireServing(0, 1)
-		require.Zero(t, f.Node(0).Snapshot().Cluster.QuorumLosses)
+		require.Zero(f.t, f.Node(0).Snapshot().Cluster.QuorumLosses)
 	})
 }
 
@@ -165,11 +165,11 @@ func TestAMemberReturnsWhoseListHasBeenReplaced(t *testing.T) {
 		f.Restart(5)
 		f.Restart(6)
 		for i := 1; i < 5; i++ {
-			require.NoError(t, f.Stop(i))
+			require.NoError(f.t, f.Stop(i))
 		}
 		f.Heal()
 		time.Sleep(30 * time.Second)
-		require.Equal(t, 3, f.Node(0).Snapshot().Cluster.Members)
+		require.Equal(f.t, 3, f.Node(0).Snapshot().Cluster.Members)
 		f.requireServing(0, 5, 6)
 	})
 }
