@@ -20,8 +20,6 @@ type caches struct {
 	template cluster.Cluster
 	plain    *cache
 	dotted   sync.Map // *cache by number of dots
-	// isBareRoot reports whether a sender would pass a message on as it is.
-	isBareRoot func(actor.SenderContext) bool
 }
 
 // cache is a PidCache, and a standard cluster.Context that uses it.
@@ -73,14 +71,11 @@ func mayBe(pid *actor.PID, identity string) bool {
 }
 
 // install has the cluster's Request and RequestFuture use the caches, unless the application has its own cluster.Context.
-func (s *caches) install(l *lookup) (err error) {
+func (s *caches) install(l *lookup) error {
 	c := l.cluster
 	s.template = *c
 	s.template.IdentityLookup = eagerLookup{l}
 	s.plain = s.newCache(c.PidCache)
-	if s.isBareRoot, err = protoactor.BareRoot(c.ActorSystem); err != nil {
-		return err
-	}
 	field, err := protoactor.ClusterContext[cluster.Context](c)
 	if err != nil {
 		return err

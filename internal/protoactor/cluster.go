@@ -3,12 +3,10 @@ package protoactor
 import (
 	"reflect"
 	"unsafe"
-
-	"github.com/asynkron/protoactor-go/actor"
 )
 
 // This file reaches into protoactor's cluster. Its functions are generic, because importing that package would add its dependencies for
-// every user. For the same reason Check cannot cover these fields, which are checked when a cluster starts.
+// every user. For the same reason Check cannot cover these two fields, which are checked when a cluster starts.
 
 // ClusterContext returns the field in which a cluster.Cluster keeps its cluster.Context.
 func ClusterContext[Context, Cluster any](c *Cluster) (*Context, error) {
@@ -25,13 +23,6 @@ func DivertCluster[Cluster, Gossiper, List any](private *Cluster, gossiper *Goss
 	reflect.ValueOf(list).Elem().Set(reflect.ValueOf(newList(private)).Elem())
 	*gossiping = private
 	return nil
-}
-
-// BareRoot returns a function that reports whether a context is the system's root, and has no sender middleware.
-func BareRoot(system *actor.ActorSystem) (func(actor.SenderContext) bool, error) {
-	root := system.Root
-	middleware, err := clusterField[actor.SenderFunc](root, "senderMiddleware")
-	return func(c actor.SenderContext) bool { return c == actor.SenderContext(root) && *middleware == nil }, err
 }
 
 func clusterField[T, Struct any](s *Struct, name string) (*T, error) {
