@@ -130,13 +130,13 @@ func loneCallerRows() []bars.Row {
 
 // referenceRows watch what each message and call costs beyond its transport.
 func referenceRows() []bars.Row {
-	compare := func(load string, s cell.Spec, aim float64) bars.Row {
-		return row(load+", "+bars.Reference, s, bars.Rate, bars.AtLeast(0.9, bars.Reference, s).Aiming(aim))
+	compare := func(load string, s cell.Spec) bars.Row {
+		return row(load+", "+bars.Reference, s, bars.Rate, bars.AtLeast(0.9, bars.Reference, s))
 	}
 	return []bars.Row{
-		compare("spray x8", cell.Spec{Load: cell.Spray, Size: 200, Callers: 8, Rails: 2}, 1.1),
-		compare("call x64", call, 1.2),
-		compare("ask x64", cell.Spec{Load: cell.Ask, Size: 200, Callers: 64, Rails: 2}, 1.1),
+		compare("spray x8", cell.Spec{Load: cell.Spray, Size: 200, Callers: 8, Rails: 2}),
+		compare("call x64", call),
+		compare("ask x64", cell.Spec{Load: cell.Ask, Size: 200, Callers: 64, Rails: 2}),
 	}
 }
 

@@ -10,17 +10,16 @@ import (
 
 // The members alternate, so that each release passes versions on to the other.
 func TestGroupsOfMixedReleases(t *testing.T) {
-	forEachReleaseFrom(t, "v0.4.0", func(t *testing.T, release *tree) {
-		source := filepath.Join(current.dir, "test/compat/testdata/groups/groups.go")
-		binaries := []string{release.build(t, source), current.build(t, source)}
-		var addresses []string
-		for i := range 4 {
-			addresses = append(addresses, start(t, "", binaries[i%2]).ask("address"))
-		}
-		for _, owner := range binaries {
-			require.Contains(t, run(t, "", append([]string{owner}, addresses...)...), "passed")
-		}
-	})
+	t.Parallel()
+	source := filepath.Join(current.dir, "test/compat/testdata/groups/groups.go")
+	binaries := []string{last.build(t, source), current.build(t, source)}
+	var addresses []string
+	for i := range 4 {
+		addresses = append(addresses, start(t, "", binaries[i%2]).ask("address"))
+	}
+	for _, owner := range binaries {
+		require.Contains(t, run(t, "", append([]string{owner}, addresses...)...), "passed")
+	}
 }
 
 func TestInstallAndRunTheSort(t *testing.T) {

@@ -51,13 +51,12 @@ func await(p *process, before counts, names ...string) {
 }
 
 func TestOldAgainstNew(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, release *tree) {
-		for name, trees := range map[string][2]*tree{"old dials": {release, current}, "new dials": {current, release}} {
-			for _, checksums := range []bool{false, true} {
-				t.Run(fmt.Sprintf("%s, checksums %t", name, checksums), func(t *testing.T) { interoperate(t, trees[0], trees[1], checksums) })
-			}
+	t.Parallel()
+	for name, trees := range map[string][2]*tree{"old dials": {last, current}, "new dials": {current, last}} {
+		for _, checksums := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, checksums %t", name, checksums), func(t *testing.T) { interoperate(t, trees[0], trees[1], checksums) })
 		}
-	})
+	}
 }
 
 func interoperate(t *testing.T, dialing, accepting *tree, checksums bool) {
@@ -79,12 +78,8 @@ func interoperate(t *testing.T, dialing, accepting *tree, checksums bool) {
 	dialer.ask("load " + acceptor.ask("address"))
 	acceptor.ask("load " + dialer.ask("address"))
 	progress := func() {
-		for p, tr := range map[*process]*tree{dialer: dialing, acceptor: accepting} {
-			before := countsOf(p, "counts")
-			await(p, before, "received", "notified", "gets", "canceled", "streamed")
-			if tr != releases[0] {
-				await(p, before, "vectors")
-			}
+		for _, p := range []*process{dialer, acceptor} {
+			await(p, countsOf(p, "counts"), "received", "notified", "gets", "canceled", "streamed", "vectors")
 		}
 	}
 	for i, fault := range []faultproxy.Fault{faultproxy.Reset, faultproxy.BlackHole, faultproxy.OneWayToTarget, faultproxy.OneWayToSource} {

@@ -14,36 +14,32 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var record = flag.Bool("record", false, "write the missing files in api")
+var record = flag.Bool("record", false, "write the file in api, if it is missing")
 
 // programs has the package of each program whose commands and flags are guaranteed.
 var programs = map[string]string{"railyard": "./cmd/railyard", "replicator": "./examples/replicator"}
 
-// recordFile lists the names that a release has added, one on each line.
+// recordFile lists the names of a release, one on each line.
 func (tr *tree) recordFile() string { return filepath.Join("api", tr.name+".txt") }
 
-// recorded returns the names that some releases have added.
-func recorded(t *testing.T, list ...*tree) map[string]bool {
+// recorded returns the names of the last release.
+func recorded(t *testing.T) map[string]bool {
+	require.FileExists(t, last.recordFile(), "see docs/internals/releasing.md")
 	set := make(map[string]bool)
-	for _, release := range list {
-		require.FileExists(t, release.recordFile(), "see docs/internals/releasing.md")
-		for line := range strings.Lines(readFile(t, release.recordFile())) {
-			set[strings.TrimSpace(line)] = true
-		}
+	for line := range strings.Lines(readFile(t, last.recordFile())) {
+		set[strings.TrimSpace(line)] = true
 	}
 	return set
 }
 
-// The test is not parallel, so that -record has written its files before others read them.
+// The test is not parallel, so that -record has written its file before others read it.
 func TestRecordsAreComplete(t *testing.T) {
-	for i, release := range releases {
-		if _, err := os.Stat(release.recordFile()); err != nil && *record {
-			added := missing(t, names(t, release), recorded(t, releases[:i]...))
-			require.NoError(t, os.WriteFile(release.recordFile(), []byte(strings.Join(append(added, ""), "\n")), 0o644))
-		} else if release.selected() {
-			require.Empty(t, missing(t, names(t, release), recorded(t, releases[:i+1]...)), "not in %s", release.recordFile())
-		}
+	if _, err := os.Stat(last.recordFile()); err != nil && *record {
+		lines := slices.Sorted(maps.Keys(names(t, last)))
+		require.NoError(t, os.WriteFile(last.recordFile(), []byte(strings.Join(lines, "\n")+"\n"), 0o644))
+		return
 	}
+	require.Empty(t, missing(t, names(t, last), recorded(t)), "not in %s", last.recordFile())
 }
 
 // names returns a tree's exported names, commands, flags, JSON fields, configuration keys, metrics, routes and kinds of frames.

@@ -7,13 +7,12 @@ import (
 )
 
 func TestRefsAndPoolsAgainstOld(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, release *tree) {
-		user := current.build(t, "./test/compat/testdata/refs/refs.go") // first, because a started process has a time limit
-		old := start(t, "", release.build(t, "peer"), "127.0.0.1:0")
-		out := run(t, "", user, old.ask("address"))
-		require.NotContains(t, out, "WRN")
-		require.Contains(t, out, "notification answered: true\n")
-		require.Contains(t, out, "read back: abcdefgh\n")
-		require.Contains(t, out, "the buffer ended with its owner")
-	})
+	t.Parallel()
+	user := current.build(t, "./test/compat/testdata/refs/refs.go") // first, because a started process has a time limit
+	old := start(t, "", last.build(t, "peer"), "127.0.0.1:0")
+	out := run(t, "", user, old.ask("address"))
+	require.NotContains(t, out, "WRN")
+	require.Contains(t, out, "notification answered: true\n")
+	require.Contains(t, out, "read back: abcdefgh\n")
+	require.Contains(t, out, "the buffer ended with its owner")
 }

@@ -33,15 +33,15 @@ var fixtureContents = []string{"read -P 0xa1 0 8k", "read -P 0xb2 8k 8k", "read 
 	"read -P 0 32k 4k", "read -P 0xa1 36k 28160", "read -P 0xd4 65024 512"}
 
 func TestReplicatorOpensVersion1(t *testing.T) {
-	old := releasesFrom("v0.1.0")
-	isolated(t, append([]*tree{current}, old...), func() {
+	isolated(t, []*tree{current, last}, func() {
 		var now map[string]bool
 		require.True(t, t.Run("current", func(t *testing.T) { now = serveFixture(t, current, version1) }))
-		for _, release := range old {
-			t.Run(release.name, func(t *testing.T) {
-				require.Empty(t, missing(t, serveFixture(t, release, version1), now), "metric types and labels that running nodes no longer export")
+		t.Run(last.name, func(t *testing.T) {
+			gone := slices.DeleteFunc(missing(t, serveFixture(t, last, version1), now), func(series string) bool {
+				return listedBreaks(t)[strings.Fields(series)[0]]
 			})
-		}
+			require.Empty(t, gone, "metric types and labels that running nodes no longer export")
+		})
 	})
 }
 
@@ -49,15 +49,11 @@ func TestReplicatorOpensVersion2(t *testing.T) {
 	isolated(t, []*tree{current}, func() { serveFixture(t, current, version2) })
 }
 
+// The trial upgrades a volume under load, and then rolls it back.
 func TestReplicatorRollingUpgrade(t *testing.T) {
 	const pkg = "./examples/replicator"
-	forEachRelease(t, func(t *testing.T, release *tree) {
-		trial := "upgrade"
-		if slices.Contains(releasesFrom("v0.4.0"), release) {
-			trial = "rollback" // which upgrades first
-		}
-		t.Log(run(t, ".", current.build(t, pkg), "trial", trial, "--size", "16M", "--old", release.build(t, pkg)))
-	})
+	t.Parallel()
+	t.Log(run(t, ".", current.build(t, pkg), "trial", "rollback", "--size", "16M", "--old", last.build(t, pkg)))
 }
 
 // serveFixture checks the fixture's contents through every node, and returns the metrics that the nodes export.

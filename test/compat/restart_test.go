@@ -3,7 +3,6 @@ package compat
 import (
 	"fmt"
 	"path/filepath"
-	"slices"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -21,14 +20,9 @@ func TestRollingRestartLeavesNoOutcomeUnknown(t *testing.T) {
 	require.Zero(t, got.failed)
 }
 
-// A node before v0.5.0 loses calls in its own restart, so beside one this only shows that the cluster goes on, and logs the figures.
 func TestRollingRestartBesideAnOldNode(t *testing.T) {
-	forEachReleaseFrom(t, "v0.3.0", func(t *testing.T, release *tree) { // earlier ones have no calls
-		got := rollingRestart(t, release)
-		if slices.Contains(releasesFrom("v0.5.0"), release) {
-			require.Zero(t, got.unknown)
-		}
-	})
+	t.Parallel()
+	require.Zero(t, rollingRestart(t, last).unknown)
 }
 
 var hosts atomic.Uint32

@@ -15,8 +15,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	released "railyard/internal/support/release"
 )
 
 var (
@@ -44,7 +42,7 @@ func surface(t *testing.T, tr *tree) map[string]bool {
 		for node := range ast.Preorder(file) {
 			switch node := node.(type) {
 			case *ast.TypeSpec:
-				addFields(names, releasedDir(name), node)
+				addFields(names, path.Dir(name), node)
 			case *ast.BasicLit:
 				if text := strings.Trim(node.Value, "\"`"); metricName.MatchString(text) {
 					names["metric "+text] = true
@@ -56,11 +54,6 @@ func surface(t *testing.T, tr *tree) map[string]bool {
 		return nil
 	}))
 	return names
-}
-
-// releasedDir returns a file's directory as it was up to v0.6.0, so that the fields of the packages that have moved are still compared.
-func releasedDir(file string) string {
-	return strings.Replace(released.Ungrouped(path.Dir(file)), "internal/support/", "internal/", 1)
 }
 
 // addFields adds the tagged fields of a struct. The replicator also encodes its exported structs without tags.

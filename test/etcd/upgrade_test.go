@@ -16,8 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// lastWithoutLookup is v0.9.0.
-const lastWithoutLookup = "eefc27a7"
+// lastRelease is v0.12.0.
+const lastRelease = "b41dfb56"
 
 const disthashLookup = `package etcd
 
@@ -31,7 +31,7 @@ import (
 func newLookup(*actors.Node) cluster.IdentityLookup { return disthash.New() }
 `
 
-// buildEarlier returns this package's member program, built with an earlier release and disthash.
+// buildEarlier returns this package's member program, built with the last release and disthash.
 func buildEarlier(t *testing.T) string {
 	tree := t.TempDir()
 	dir := filepath.Join(tree, "test", "etcd")
@@ -41,7 +41,7 @@ func buildEarlier(t *testing.T) string {
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, "%s", out)
 	}
-	run("../..", "git", "archive", "--output", filepath.Join(tree, "release.tar"), lastWithoutLookup)
+	run("../..", "git", "archive", "--output", filepath.Join(tree, "release.tar"), lastRelease)
 	run(tree, "tar", "-xf", "release.tar")
 	run(".", "cp", "member_test.go", dir)
 	run(".", "cp", "-r", "../internal/counters", filepath.Join(tree, "test", "internal"))

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"log"
-	"reflect"
 	"strconv"
 	"time"
 
@@ -20,15 +19,8 @@ import (
 // startServer follows the template of docs/guides/server.md. It does not stop its actors, or wait for them.
 func startServer(s *nodeproc.Server, r role) (string, error) {
 	cfg := r.config()
-	setUp := func(node *actors.Node) error { return spawnStores(s, node) }
-	field := reflect.ValueOf(&cfg).Elem().FieldByName("Setup") // v0.7.0 lacks it
-	if field.IsValid() {
-		field.Set(reflect.ValueOf(setUp))
-	}
+	cfg.Setup = func(node *actors.Node) error { return spawnStores(s, node) }
 	node, err := actors.Start(actors.NewSystem(), cfg)
-	if err == nil && !field.IsValid() {
-		err = setUp(node)
-	}
 	if err != nil {
 		return "", err
 	}
@@ -110,7 +102,7 @@ func (a *store) newID() string {
 func (a *store) allocate(r reserve) (upload, error) {
 	switch a.Memory {
 	case inPool:
-		buf, err := a.pool.Lease(context.Background(), r.Size, rma.RemoteWrite) // v0.7.0 lacks TryLease; the pool never fills
+		buf, err := a.pool.Lease(context.Background(), r.Size, rma.RemoteWrite) // the pool never fills
 		if err != nil {
 			return upload{}, err
 		}

@@ -15,7 +15,7 @@ const (
 	// Baseline is the contender "rails", built against the release or commit that --baseline names.
 	Baseline = "baseline"
 	// Reference is the same, built against this release. It stays fixed, so that small losses cannot add up over releases.
-	Reference = "v0.3.0"
+	Reference = "v0.12.0"
 	// Perf is the command `railyard perf`.
 	Perf = "perf"
 	// UCX is ucx_perftest over TCP; UCXErrors is the same with peer error handling.
@@ -47,8 +47,6 @@ const (
 rm -rf "$tree/bench/rails" "$tree/bench/internal" "$tree/internal/support"
 cp -R bench/rails bench/internal "$tree/bench"
 cp -R internal/support "$tree/internal"
-[ -d "$tree/rail/shm" ] || rm "$tree/bench/rails/local.go"
-grep -qs PutV "$tree/actors/ref.go" || rm "$tree/bench/rails/pieces.go"
 go build -C "$tree/bench" -buildvcs=false -ldflags=-w -o "$1" ./rails`
 )
 

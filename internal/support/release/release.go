@@ -81,8 +81,3 @@ func Unpack(root, name, dir string, excluded ...string) error {
 	}
 	return nil
 }
-
-var grouped = regexp.MustCompile(`\binternal/(?:(?:base|bridge|flow|steering)/(\w+)|protoactor/(local|callback)\b)`)
-
-// Ungrouped replaces the paths of internal packages in a text with those that they had up to v0.10.0, which had no folders for layers.
-func Ungrouped(text string) string { return grouped.ReplaceAllString(text, "internal/$1$2") }

@@ -1,7 +1,7 @@
 //go:build unix
 
 // Package counters is an application of grains for tests with real processes. Its counters share a directory as their store, call each
-// other from Receive and from Awaits, and report to another as they stop. It also builds with v0.9.0 and v0.10.0.
+// other from Receive and from Awaits, and report to another as they stop. It also builds with the last release.
 //
 // Owner: each activation has its own state. An App is safe for concurrent use.
 package counters

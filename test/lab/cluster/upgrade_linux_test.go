@@ -15,14 +15,11 @@ import (
 	"railyard/test/internal/counters"
 )
 
-// The releases with package membership.
-const (
-	v10 = "6a895bd4"
-	v11 = "5d44bc37"
-)
+// lastRelease is v0.12.0.
+const lastRelease = "b41dfb56"
 
-// buildEarlier returns this package's member program, built with a release.
-func buildEarlier(t *testing.T, commit string) string {
+// buildEarlier returns this package's member program, built with the last release.
+func buildEarlier(t *testing.T) string {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("it needs git, to build an earlier release; .ci/run --long lab runs it")
 	}
@@ -34,7 +31,7 @@ func buildEarlier(t *testing.T, commit string) string {
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, "%s", out)
 	}
-	run("../../..", "git", "archive", "--output", filepath.Join(tree, "release.tar"), commit)
+	run("../../..", "git", "archive", "--output", filepath.Join(tree, "release.tar"), lastRelease)
 	run(tree, "tar", "--no-same-owner", "-xf", "release.tar")
 	run(".", "cp", "member_linux_test.go", dir)
 	run(".", "cp", "-r", "../../internal/counters", filepath.Join(tree, "test", "internal"))
@@ -45,9 +42,7 @@ func buildEarlier(t *testing.T, commit string) string {
 // deploy restarts each member with a program, and returns the worst figures of a step.
 func (s *site) deploy(name, program string) (worst step) {
 	for i := range members {
-		if err := s.processes[i].Stop(s.t.Context()); err != nil {
-			require.NotEmpty(s.t, s.programs[i], "%v", err) // v0.10.0 may give up on its grains
-		}
+		require.NoError(s.t, s.processes[i].Stop(s.t.Context()))
 		s.programs[i] = program
 		s.restart(i)
 		s.sweep(i)
@@ -62,14 +57,9 @@ func (s *site) deploy(name, program string) (worst step) {
 }
 
 func TestUpgradeAndRollback(t *testing.T) {
-	t.Run("v0.10.0", func(t *testing.T) { upgradeAndRollBack(t, v10, counters.Nested) })
-	t.Run("v0.11.0", func(t *testing.T) { upgradeAndRollBack(t, v11, counters.Busy) })
-}
-
-func upgradeAndRollBack(t *testing.T, commit string, loaded int) {
-	s, earlier := newSite(t), buildEarlier(t, commit)
+	s, earlier := newSite(t), buildEarlier(t)
 	s.programs = [members]string{earlier, earlier, earlier, earlier, earlier}
-	s.startAll(loaded)
+	s.startAll(counters.Busy)
 	alone := s.deploy("alone", earlier)
 	for _, worst := range []step{s.deploy("upgrade", ""), s.deploy("rollback", earlier)} {
 		// Each figure depends on which calls are in flight, so the limits only catch a step that is clearly worse.
@@ -80,8 +70,8 @@ func upgradeAndRollBack(t *testing.T, commit string, loaded int) {
 }
 
 func TestMixedReleasesUnderFaults(t *testing.T) {
-	s, programs := newSite(t), []string{buildEarlier(t, v10), buildEarlier(t, v11), ""}
-	s.programs = [members]string(append(programs, programs[1:]...))
+	s, programs := newSite(t), []string{buildEarlier(t), ""}
+	s.programs = [members]string{programs[0], "", programs[0], "", programs[0]}
 	s.startAll(counters.Awaiting)
 	for i, program := range programs { // these clients stay
 		s.command(s.runWith(program, settings{Index: 4, ClientPort: 7401 + i, Store: s.store}), loadCommand, s.loaded)
@@ -90,7 +80,7 @@ func TestMixedReleasesUnderFaults(t *testing.T) {
 		s.killOne(i)
 		s.partitionOne(i)
 	}
-	for _, next := range []string{"", programs[1]} {
+	for _, next := range []string{"", programs[0]} {
 		require.Zero(t, s.deploy("beside clients of each release", next).overlaps)
 	}
 }

@@ -59,8 +59,8 @@
 // data. What recalls send twice must stay under 1 % of the bytes, or 5 % beside computing actors.
 //
 //	go run ./test/lab/measure saturate -run small -time 5s
-//	go run ./test/lab/measure saturate -release v0.11.0    judge an earlier release
-//	go run ./test/lab/measure saturate -peer v0.11.0       only the first node runs this one
+//	go run ./test/lab/measure saturate -release v0.12.0    judge an earlier release
+//	go run ./test/lab/measure saturate -peer v0.12.0       only the first node runs this one
 //
 // # stalls
 //

@@ -8,14 +8,12 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
 	"railyard/rail"
-	"railyard/rma"
 )
 
 var errWorker = errors.New("the worker declines")
@@ -60,19 +58,9 @@ func main() {
 	expect("forwarded, with its deadline", echoed(node.Ask(ctx, answer, []byte("forward"))), errWorker)
 	expect("unknown actor", echoed(node.Ask(ctx, actor.NewPID(peer, "nobody"), []byte("echo"))), actor.ErrDeadLetter)
 	expect("refused", echoed(node.Ask(ctx, actor.NewPID(peer, "railyard-$1"), []byte("echo"))), actor.ErrDeadLetter)
-	link, err := node.Connect(ctx, peer)
-	expect("Connect", err, nil)
-	linkErr := rma.ErrUnsupported
-	if _, features := link.Protocol(); slices.Contains(features, "links") { // v0.3.0 or later
-		linkErr = actors.ErrUnknownKind
-		_, err = node.Ask(ctx, answer, []byte("error"))
-		if reply, ok := errors.AsType[*actors.ReplyError](err); !ok || reply.Err.Error() != "as requested" {
-			log.Fatalf("an error as the reply: got %v", err)
-		}
-	} else {
-		short, cancelShort := context.WithTimeout(ctx, 200*time.Millisecond)
-		defer cancelShort()
-		expect("an error that the peer cannot send", echoed(node.Ask(short, answer, []byte("error"))), rma.ErrOutcomeUnknown)
+	_, err = node.Ask(ctx, answer, []byte("error"))
+	if reply, ok := errors.AsType[*actors.ReplyError](err); !ok || reply.Err.Error() != "as requested" {
+		log.Fatalf("an error as the reply: got %v", err)
 	}
 
 	done := make(chan error)
@@ -80,7 +68,7 @@ func main() {
 		switch m := c.Message().(type) {
 		case *actor.Started:
 			_, err := node.SpawnLinked(ctx, c, peer, "answer")
-			expect("SpawnLinked", err, linkErr)
+			expect("SpawnLinked", err, actors.ErrUnknownKind)
 			expect("AskAsync", node.AskAsync(ctx, answer, []byte("echo"), c.Self(), nil), nil)
 		case *actors.Answer:
 			done <- echoed(m.Reply, m.Err)

@@ -1,4 +1,4 @@
-// Command groups uses only names of v0.4.0. Without arguments it runs a node for members, and answers each line of input with its address.
+// Command groups without arguments runs a node for members, and answers each line of input with its address.
 // With the addresses of such nodes it owns a group there, and exits with 1 if that fails.
 package main
 

@@ -27,9 +27,6 @@ var sizes = []int{8, 700, 4 << 10, 40 << 10, 8, 200 << 10, slotSize}
 
 var ctx = context.Background()
 
-// scatter puts pieces into the slot at an offset and into its mirror, and gets them back. vectors.go sets it.
-var scatter func(l *load, key rma.Key, at uint64, mirror []byte, n int)
-
 type load struct {
 	root    *actor.RootContext
 	node    *actors.Node
@@ -150,9 +147,7 @@ func (l *load) operate(address string) {
 		check(l.peer.Put(ctx, key, at, data, rma.Notify(actor.NewPID(address, "notify"), pattern(l.count("puts"), 8))))
 		copy(mirror[at:], data)
 		verify(at, len(data))
-		if scatter != nil {
-			scatter(l, key, at, mirror, n)
-		}
+		scatter(l, key, at, mirror, n)
 	}
 	verify(0, len(mirror))
 }

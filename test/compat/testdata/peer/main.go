@@ -1,4 +1,4 @@
-// Peer is a node under a load that verifies itself. Outside vectors.go it uses only the first API, so it builds against every release.
+// Peer is a node under a load that verifies itself. It builds against this tree and the last release.
 // Its arguments are its rails, each ADDRESS or ADDRESS=ADVERTISED; it answers each line of its input with one line.
 package main
 
@@ -53,24 +53,15 @@ func main() {
 		case "load":
 			l.start(address)
 		case "drain":
-			check(any(l.node).(drainer).Drain(context.Background(), l.node.Snapshot().Listening[1]))
+			check(l.node.Drain(context.Background(), l.node.Snapshot().Listening[1]))
 		case "undrain":
-			check(any(l.node).(drainer).Undrain(l.node.Snapshot().Listening[1]))
-		case "force":
-			check(any(l.node).(drainer).ForceDrain(context.Background(), l.node.Snapshot().Listening[1]))
+			check(l.node.Undrain(l.node.Snapshot().Listening[1]))
 		case "stop":
 			l.stopped.Store(true)
 			l.drivers.Wait()
 		}
 		check(json.NewEncoder(os.Stdout).Encode(l.report()))
 	}
-}
-
-// drainer is a node of a later release. The commands for it apply to the second rail.
-type drainer interface {
-	Drain(context.Context, string) error
-	ForceDrain(context.Context, string) error
-	Undrain(string) error
 }
 
 func check(err error) {

@@ -1,6 +1,5 @@
-// Refused sends a future's request to the actor "hot" at the address in its first argument, and a call if its release has calls. It
-// fails unless each has a known outcome, and ends as a dead letter or, given a second argument, with that text. It uses only the API of
-// v0.1.0.
+// Refused sends a future's request and a call to the actor "hot" at the address in its argument. It fails unless both are refused as
+// overloaded, with a known outcome.
 package main
 
 import (
@@ -9,7 +8,6 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -21,16 +19,8 @@ import (
 
 const patience = 30 * time.Second
 
-type asker interface {
-	Ask(context.Context, *actor.PID, any) (any, error)
-}
-
 func expectRefusal(what string, err error) {
-	refused := errors.Is(err, actor.ErrDeadLetter)
-	if len(os.Args) > 2 {
-		refused = err != nil && strings.Contains(err.Error(), os.Args[2])
-	}
-	if !refused || errors.Is(err, rma.ErrOutcomeUnknown) {
+	if !errors.Is(err, actors.ErrOverloaded) || errors.Is(err, rma.ErrOutcomeUnknown) {
 		log.Fatalf("%s: got %v", what, err)
 	}
 	fmt.Printf("%s: %v\n", what, err)
@@ -48,8 +38,6 @@ func main() {
 		log.Fatal(err)
 	}
 	expectRefusal("RequestFuture", system.Root.RequestFuture(hot, []byte("price"), patience).Wait())
-	if calls, ok := any(node).(asker); ok {
-		_, err := calls.Ask(ctx, hot, []byte("price"))
-		expectRefusal("Ask", err)
-	}
+	_, err = node.Ask(ctx, hot, []byte("price"))
+	expectRefusal("Ask", err)
 }

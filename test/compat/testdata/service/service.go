@@ -1,4 +1,4 @@
-// Service is one of three nodes that call each other, directly and through the third. It uses only the API of v0.3.0.
+// Service is one of three nodes that call each other, directly and through the third.
 //
 // Its argument is its address. It answers three lines of input: the first with that address; the second, which has the other two
 // addresses, once it calls them; the third with the outcomes, once its calls have ended. It shuts down at SIGTERM.
