@@ -145,7 +145,7 @@ func TestCommands(t *testing.T) {
 	s.run(0, 2, "handover", s.names[3])
 	require.EqualValues(t, s.names[0], s.result(1, 0, "handover", s.names[0]).Primary)
 	s.run(1, 2, "member", "add", "no-port")
-	s.start(3, node.Config{Size: 4 << 20})
+	s.start(3, node.Config{Size: 4 << 20, Restored: true})
 	s.run(1, 0, "member", "replace", s.names[0], s.names[3])
 	s.stop(0)
 	s.awaitSync()
@@ -253,7 +253,7 @@ func TestRestoreFromBackup(t *testing.T) {
 	s.start(0, node.Config{Size: 1 << 20, ForceSurvivor: true})
 	for i := 1; i < 3; i++ {
 		require.NoError(t, os.RemoveAll(s.data(i)))
-		s.start(i, node.Config{Size: 1 << 20})
+		s.start(i, node.Config{Size: 1 << 20, Restored: true})
 	}
 	s.awaitSync()
 	s.awaitImage(2, []byte("old"))
@@ -272,7 +272,7 @@ func TestDataDiskReturnsAfterAStartWithoutIt(t *testing.T) {
 	s.stop(0)
 	disk := filepath.Join(s.dir, "unmounted")
 	require.NoError(t, os.Rename(s.data(0), disk))
-	s.start(0, node.Config{Size: 1 << 20})
+	s.start(0, node.Config{Size: 1 << 20, Restored: true})
 	s.awaitImage(0, []byte("old"))
 	s.awaitSync()
 	s.run(0, 0, "import", "--overwrite", s.file([]byte("new")))
@@ -301,5 +301,5 @@ func TestUnitMatchesReadme(t *testing.T) {
 		return strings.ReplaceAll(between("../../docs/deploy/replicator@.service", "\n"+key+"=", "\n"), "%i", cfg.Volume)
 	}
 	require.Equal(t, "/var/lib/"+directory("StateDirectory"), cfg.Data)
-	require.Equal(t, "unix:/run/"+directory("RuntimeDirectory"), filepath.Dir(cfg.NBD[1]))
+	require.Equal(t, "unix:/run/"+directory("RuntimeDirectory"), filepath.Dir(cfg.NBD[0]))
 }

@@ -37,7 +37,7 @@ func handoverCommand() *cobra.Command {
 }
 
 func memberCommand() *cobra.Command {
-	const joining = "Start the new node on an empty directory, without --new, and with the current members as its peers."
+	const joining = "Start the new node on an empty directory, with --restored, and with the current members as its peers."
 	c := &cobra.Command{
 		Use: "member", Short: "Add, remove or replace a member", Args: cobra.NoArgs,
 		Long: "Changes the membership online. A member is named by the HOST:PORT of its first rail.",

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 
 	"railyard/examples/replicator/internal/control"
 	"railyard/examples/replicator/member"
+	"railyard/internal/base/escape"
 )
 
 const exitHelp = "Exit codes: 0 done; 1 error; 2 refused, nothing changed; 3 incomplete, safe to repeat; 4 blocks without a good copy."
@@ -21,7 +21,7 @@ var exitCodes = map[control.Outcome]int{control.Refused: 2, control.Incomplete: 
 // outcomeError is the result of an operation that did not succeed.
 type outcomeError struct{ control.Result }
 
-func (e outcomeError) Error() string { return printable(e.Message) }
+func (e outcomeError) Error() string { return escape.Text(e.Message) }
 
 // operation is what the administrative commands share: flags, progress on stderr, the result on stdout, and exit codes.
 type operation struct {
@@ -64,7 +64,7 @@ func (o *operation) report(r control.Result) (err error) {
 	if o.json {
 		err = json.NewEncoder(o.cmd.OutOrStdout()).Encode(r)
 	} else if r.Outcome == control.OK && r.Message != "" {
-		_, err = fmt.Fprintln(o.cmd.OutOrStdout(), printable(r.Message))
+		_, err = fmt.Fprintln(o.cmd.OutOrStdout(), escape.Text(r.Message))
 	}
 	if r.Outcome != control.OK {
 		return outcomeError{r}
@@ -84,19 +84,9 @@ func (o *operation) progress(p member.Progress) {
 		return
 	}
 	o.shown, o.shownAt = p, time.Now()
-	line := printable(p.Step)
+	line := escape.Text(p.Step)
 	if p.Total > 0 {
 		line += fmt.Sprintf(": %d%%", 100*int64(p.Done)/int64(p.Total))
 	}
 	o.cmd.PrintErrln(line)
-}
-
-// printable replaces control characters, which names from other hosts could use to drive the terminal.
-func printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if strconv.IsGraphic(r) {
-			return r
-		}
-		return '?'
-	}, text)
 }

@@ -217,3 +217,12 @@ func TestNodeSurvivesHangupsFromStartToStop(t *testing.T) {
 	<-ended
 	require.NoError(t, s.process.End())
 }
+
+func TestAnEmptyFlagTurnsNoCheckOff(t *testing.T) {
+	for _, flag := range []string{"--secret-file", "--tls-clients"} {
+		root := rootCommand()
+		root.SetArgs([]string{"serve", flag, ""})
+		root.SetErr(io.Discard)
+		require.ErrorContains(t, root.ExecuteContext(t.Context()), flag+" has no value")
+	}
+}

@@ -16,6 +16,7 @@ import (
 	"railyard/examples/replicator/internal/home"
 	"railyard/examples/replicator/node"
 	"railyard/examples/replicator/replica"
+	"railyard/internal/base/escape"
 )
 
 const askTime = 5 * time.Second
@@ -74,7 +75,7 @@ func ask(ctx context.Context, data string) (node.Status, error) {
 
 // show writes a status for people. Before is the one of a second ago, if there is one: it gives the pace.
 func show(w io.Writer, s, before *node.Status) {
-	line := func(format string, args ...any) { _, _ = fmt.Fprintln(w, printable(fmt.Sprintf(format, args...))) }
+	line := func(format string, args ...any) { _, _ = fmt.Fprintln(w, escape.Text(fmt.Sprintf(format, args...))) }
 	role := "replica"
 	switch {
 	case s.Open:

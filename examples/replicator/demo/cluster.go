@@ -68,6 +68,19 @@ func raise(ctx context.Context, c *cluster) (*cluster, error) {
 	return c, c.calm(ctx)
 }
 
+// restart stops all nodes, and starts them with a further flag.
+func (c *cluster) restart(ctx context.Context, flag string) error {
+	if err := c.stop(); err != nil {
+		return err
+	}
+	for _, m := range c.machines {
+		if err := c.start(m, flag); err != nil {
+			return err
+		}
+	}
+	return c.calm(ctx)
+}
+
 // addMachine assigns a directory and addresses to one more node.
 func (c *cluster) addMachine() (*machine, error) {
 	free, err := ports.Free(2)

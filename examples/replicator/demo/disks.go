@@ -118,7 +118,7 @@ func (t *trial) large(ctx context.Context) error {
 	}
 	next, err := c.addMachine()
 	if err == nil {
-		err = c.start(next)
+		err = c.start(next, "--restored")
 	}
 	if err != nil {
 		return err

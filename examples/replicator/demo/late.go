@@ -18,6 +18,9 @@ func (t *trial) late(ctx context.Context) error {
 	if count == 0 {
 		count = 1000
 	}
+	if err := t.cluster.restart(ctx, "--exclusive=false"); err != nil { // otherwise the newer connection would wait for the older
+		return err
+	}
 	primary, _, err := t.roles(ctx)
 	if err != nil {
 		return err

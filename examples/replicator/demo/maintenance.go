@@ -89,7 +89,7 @@ func (t *trial) replace(ctx context.Context) error {
 			return err
 		}
 		_, err = t.underLoad(ctx, "replace "+old.name+" by "+next.name, stays.socket(), func() error {
-			if err := c.start(next); err != nil {
+			if err := c.start(next, "--restored"); err != nil {
 				return err
 			}
 			if err := t.command(ctx, stays, "member", "replace", string(old.address), string(next.address)); err != nil {

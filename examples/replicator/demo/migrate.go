@@ -20,22 +20,15 @@ const (
 
 // migrations moves a running virtual machine between two nodes and back, first without --exclusive and then with it.
 func (t *trial) migrations(ctx context.Context) error {
-	if err := t.travel(ctx, false); err != nil {
-		return err
-	}
-	c := t.cluster
-	if err := c.stop(); err != nil {
-		return err
-	}
-	for _, m := range c.machines {
-		if err := c.start(m, "--exclusive"); err != nil {
+	for _, exclusive := range []bool{false, true} {
+		if err := t.cluster.restart(ctx, fmt.Sprint("--exclusive=", exclusive)); err != nil {
+			return err
+		}
+		if err := t.travel(ctx, exclusive); err != nil {
 			return err
 		}
 	}
-	if err := c.calm(ctx); err != nil {
-		return err
-	}
-	return t.travel(ctx, true)
+	return nil
 }
 
 // travel boots the guest at a replica, migrates it to the primary and back, and verifies its disk.

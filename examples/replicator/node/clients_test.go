@@ -102,7 +102,7 @@ func TestNewcomerWaitsForAnIdleHolder(t *testing.T) {
 func TestEvictedClientStaysConnected(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)
 	testenv.ParallelUnlessRaced(t)
-	for name, option := range map[string]func(*Config){"default": func(*Config) {}, "multi-conn": func(c *Config) { c.MultiConn = true }} {
+	for name, option := range map[string]func(*Config){"newest wins": newestWins, "multi-conn": func(c *Config) { c.MultiConn = true }} {
 		t.Run(name, func(t *testing.T) {
 			testenv.ParallelUnlessRaced(t)
 			x := newTrio(t, option)

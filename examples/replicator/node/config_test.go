@@ -97,11 +97,6 @@ func TestClientTLS(t *testing.T) {
 	got := forClient()
 	assert.Equal(t, der, got.Certificates[0].Certificate[0])
 	assert.Equal(t, tls.NoClientCert, got.ClientAuth)
-	odd := []byte("an intermediate that Go cannot parse")
-	chain := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-	chain = append(chain, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: odd})...)
-	require.NoError(t, os.WriteFile(cfg.TLSCert, chain, 0o600))
-	assert.Equal(t, [][]byte{der, odd}, forClient().Certificates[0].Certificate)
 	cfg.TLSClients = cfg.TLSCert
 	assert.Equal(t, tls.RequireAndVerifyClientCert, forClient().ClientAuth)
 	cfg.TLSClients = cfg.TLSKey

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -19,6 +20,24 @@ const (
 	directoryVersion = 2
 	versionFile      = "VERSION"
 )
+
+// checkDirectory refuses an empty data directory that nobody has asked for. Its disk may just not be mounted: the node would then vote and
+// store writes beneath the mount point, and forget them when the disk returns.
+func (cfg *Config) checkDirectory() error {
+	used := slices.ContainsFunc([]string{"log", "image", "index", "council"}, func(name string) bool {
+		_, err := os.Lstat(filepath.Join(cfg.Data, name))
+		return !errors.Is(err, os.ErrNotExist) // any other error is reported when the file is opened
+	})
+	switch {
+	case used, cfg.New:
+	case cfg.Restored:
+		cfg.Restored = false // there is nothing to distrust
+	default:
+		return fmt.Errorf("%w: the data directory %s is empty: mount its disk; or start once with --restored to copy the volume from the "+
+			"other members, or with --new to create it", ErrConfig, cfg.Data)
+	}
+	return nil
+}
 
 // own creates the data directory if needed, and locks it.
 func (n *Node) own() error {

@@ -40,9 +40,16 @@ func (n *Node) openFront(secure *tls.Config) (err error) {
 	f.ctx, f.stop = context.WithCancel(n.ctx)
 	n.front = f
 	exports := []nbd.Export{{Name: n.cfg.Volume, Device: n.member.Device(), Description: "a replicated volume", MultiConn: n.cfg.MultiConn}}
-	f.server, err = nbd.New(nbd.Config{Log: n.log, TLS: secure, RequireTLS: n.cfg.RequireTLS, Exports: exports, Grace: stopGrace})
-	if err != nil {
+	settings := nbd.Config{Log: n.log, TLS: secure, RequireTLS: n.cfg.RequireTLS, Exports: exports, Grace: stopGrace}
+	if f.server, err = nbd.New(settings); err != nil {
 		return err
+	}
+	strict := f.server
+	if !settings.RequireTLS && slices.ContainsFunc(n.cfg.NBD, n.cfg.requiresTLS) {
+		settings.RequireTLS = true
+		if strict, err = nbd.New(settings); err != nil {
+			return err
+		}
 	}
 	imports, err := nbd.New(nbd.Config{Log: n.log, Exports: exports, Grace: stopGrace})
 	if err != nil {
@@ -68,7 +75,11 @@ func (n *Node) openFront(secure *tls.Config) (err error) {
 		if l, err = nbd.Listen(n.ctx, address); err != nil {
 			return err
 		}
-		n.accept(f.ctx, &f.work, l, func(c net.Conn) { f.serve(f.server, c) })
+		server := f.server
+		if n.cfg.requiresTLS(address) {
+			server = strict
+		}
+		n.accept(f.ctx, &f.work, l, func(c net.Conn) { f.serve(server, c) })
 	}
 	return nil
 }

@@ -39,10 +39,13 @@ func (x *trio) connect(i int) *client.Client {
 	return c
 }
 
+// newestWins is "exclusive: false".
+func newestWins(c *Config) { c.state("exclusive") }
+
 func TestConnectionAndFenceOutliveThePrimary(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)
 	testenv.ParallelUnlessRaced(t)
-	x := newTrio(t)
+	x := newTrio(t, newestWins)
 	p := x.primary(3)
 	older, newer := x.connect((p+1)%3), x.connect((p+2)%3)
 	write := func(c *client.Client, seed uint64) error {

@@ -169,7 +169,9 @@ func TestVolume(t *testing.T) {
 	x.primary(2)
 
 	require.NoError(t, os.RemoveAll(x.configs[first].Data))
+	x.configs[first].Restored = true
 	x.start(first, false)
+	x.configs[first].Restored = false
 	x.primary(3)
 	x.ask(first, client.Request{Command: client.Write, Offset: 7 << 20, Data: small})
 	x.nodes[x.primary(3)].member.Verify()

@@ -1,16 +1,13 @@
 package node
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"net"
-	"os"
+	"slices"
 	"strings"
 
-	"go.uber.org/zap"
-
-	"railyard/internal/base/textfile"
+	"railyard/actors"
 )
 
 // secrets returns the key that the node dials with, and a second one that it accepts.
@@ -21,48 +18,46 @@ func (cfg *Config) secrets() (secret, accepted []byte, err error) {
 		}
 		return nil, nil, nil
 	}
-	secret, raw, err := readSecret(cfg.SecretFile)
-	switch {
-	case err != nil:
-	case cfg.AcceptSecretFile != "":
-		accepted, _, err = readSecret(cfg.AcceptSecretFile)
-	case !bytes.Equal(raw, secret):
-		accepted = raw // v0.1.0 counts a byte order mark as part of the key
+	if secret, err = actors.SecretFile(cfg.SecretFile); err != nil {
+		return nil, nil, fmt.Errorf("secret-file: %w", err)
 	}
-	return secret, accepted, err
+	if cfg.AcceptSecretFile != "" {
+		if accepted, err = actors.SecretFile(cfg.AcceptSecretFile); err != nil {
+			return nil, nil, fmt.Errorf("accept-secret-file: %w", err)
+		}
+	}
+	return secret, accepted, nil
 }
 
-// readSecret returns the key that actors.SecretFile would, and the one that v0.1.0 took from the same file. It reads the file only once,
-// because that may be a pipe.
-func readSecret(path string) (decoded, raw []byte, err error) {
-	b, err := os.ReadFile(path)
+// checkCredentials refuses an address at which any host could reach the volume, unless the settings ask for that.
+func (cfg *Config) checkCredentials(rails []string) error {
+	if cfg.Insecure {
+		return nil
+	}
+	if i := slices.IndexFunc(rails, beyondLoopback); i >= 0 && cfg.SecretFile == "" {
+		return fmt.Errorf("secret-file is not set, so any host could read and overwrite the volume at the rail %s: "+
+			"give all nodes the same secret (openssl rand -hex 32), or pass --insecure if you trust the whole network", rails[i])
+	}
+	if i := slices.IndexFunc(cfg.NBD, beyondLoopback); i >= 0 && cfg.TLSClients == "" && !cfg.waivesTLS() {
+		return fmt.Errorf("tls-clients is not set, so any host could read and overwrite the volume over NBD at %s: "+
+			`set tls-cert, tls-key and tls-clients, or "require-tls: false" if you trust the whole network`, cfg.NBD[i])
+	}
+	return nil
+}
+
+// waivesTLS reports whether the settings ask to admit NBD clients without TLS everywhere.
+func (cfg *Config) waivesTLS() bool { return cfg.statesRequireTLS && !cfg.RequireTLS }
+
+// requiresTLS reports whether the NBD clients at an address must use TLS.
+func (cfg *Config) requiresTLS(address string) bool {
+	return cfg.RequireTLS || cfg.TLSClients != "" && beyondLoopback(address) && !cfg.waivesTLS()
+}
+
+// beyondLoopback reports whether other hosts can reach the address of a rail, or of NBD.
+func beyondLoopback(address string) bool {
+	host, _, err := net.SplitHostPort(address)
 	if err != nil {
-		return nil, nil, fmt.Errorf("reading the secret: %w", err)
+		host = address // a rail needs no port
 	}
-	text := strings.TrimSpace(textfile.Decode(b))
-	if text == "" {
-		return nil, nil, fmt.Errorf("the secret file %s is empty: put the same random key in it on every node", path)
-	}
-	return []byte(text), bytes.TrimSpace(b), nil
-}
-
-// warnOpen logs each address beyond loopback that takes unauthenticated peers or clients.
-func (n *Node) warnOpen(p parsed) {
-	for _, address := range p.listen {
-		if len(p.secret) == 0 && !isLoopback(address) {
-			n.log.Warn("no secret: any host that reaches this rail can read and overwrite the volume; set --secret-file on all nodes",
-				zap.String("rail", address))
-		}
-	}
-	for _, address := range n.cfg.NBD {
-		if (!n.cfg.RequireTLS || n.cfg.TLSClients == "") && !strings.HasPrefix(address, "unix:") && !isLoopback(address) {
-			n.log.Warn("NBD clients are not authenticated, and the secret does not cover them; set --require-tls and --tls-clients",
-				zap.String("nbd", address))
-		}
-	}
-}
-
-func isLoopback(address string) bool {
-	host, _, _ := net.SplitHostPort(address)
-	return host == "localhost" || net.ParseIP(host).IsLoopback()
+	return !strings.HasPrefix(address, "unix:") && !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback()
 }

@@ -68,11 +68,29 @@ func (cfg *Config) decode(text string) error {
 		if err := normalize(root); err != nil {
 			return err
 		}
+		var keys map[string]yaml.Node // with those that a merge key brings
+		if err := root.Decode(&keys); err != nil {
+			return err
+		}
+		for _, key := range slices.Sorted(maps.Keys(keys)) {
+			if value := keys[key]; isBlank(&value) {
+				return fmt.Errorf("line %d: %s has no value; give it one, or remove the key", value.Line, key)
+			}
+			cfg.state(key)
+		}
 		if err := root.Decode(cfg); err != nil {
 			return err
 		}
 		seen = true
 	}
+}
+
+// isBlank reports whether a value is missing or empty, as a template leaves it for a variable that is not set.
+func isBlank(value *yaml.Node) bool {
+	if value.Kind == yaml.AliasNode {
+		value = value.Alias
+	}
+	return value.Kind == yaml.ScalarNode && (value.Tag == "!!null" || strings.TrimSpace(value.Value) == "")
 }
 
 // normalize resolves aliases, wraps single values in lists, and rejects unknown keys.
@@ -82,6 +100,7 @@ func normalize(mapping *yaml.Node) error {
 		kinds[field.Tag.Get("yaml")] = field.Type.Kind()
 	}
 	delete(kinds, "-")
+	delete(kinds, "")
 	for pair := range slices.Chunk(mapping.Content, 2) {
 		key, value := pair[0], pair[1]
 		if name, ok := aliases[key.Value]; ok {
@@ -94,9 +113,7 @@ func normalize(mapping *yaml.Node) error {
 		case !known:
 			return fmt.Errorf("line %d: unknown key %q (known: %s)", key.Line, key.Value,
 				strings.Join(slices.Sorted(maps.Keys(kinds)), ", "))
-		case key.Value == "secret-file" && value.Tag == "!!null":
-			return fmt.Errorf("line %d: secret-file has no value; remove the key to run without authentication", key.Line)
-		case kind == reflect.Slice && value.Kind == yaml.ScalarNode && value.Tag != "!!null":
+		case kind == reflect.Slice && value.Kind == yaml.ScalarNode && !isBlank(value):
 			pair[1] = &yaml.Node{Kind: yaml.SequenceNode, Line: value.Line, Content: []*yaml.Node{value}}
 		}
 	}

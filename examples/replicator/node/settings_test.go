@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"go.uber.org/zap"
-	"go.uber.org/zap/zaptest/observer"
 
 	"railyard/actors"
 )
@@ -30,6 +28,12 @@ func TestSettingsFile(t *testing.T) {
 	for text, want := range map[string]string{
 		"\nsecret_file: x":        `line 2: unknown key "secret_file"`,
 		"secret-file:":            "has no value",
+		`secret-file: ""`:         "line 1: secret-file has no value",
+		"\ntls-clients:":          "line 2: tls-clients has no value",
+		"require-tls: ~":          "has no value",
+		"nbd: ' '":                "has no value",
+		"<<: {exclusive: }":       "has no value",
+		`"": x`:                   "unknown key",
 		"new: true":               "pass --new on the command line",
 		"log: 8M\nlog-size: 9M":   "already defined",
 		"size: 1,5G":              "line 1: invalid size",
@@ -54,25 +58,68 @@ func TestSecrets(t *testing.T) {
 		_, _, err := (&Config{SecretFile: saved(t, text)}).secrets()
 		require.ErrorContains(t, err, "is empty")
 	}
-	cfg := Config{SecretFile: saved(t, "\ufeffkey\r\n")}
-	for _, want := range []string{"\ufeffkey", "next"} {
-		secret, accepted, err := cfg.secrets()
-		require.NoError(t, err)
-		require.Equal(t, []string{"key", want}, []string{string(secret), string(accepted)})
-		cfg.AcceptSecretFile = saved(t, "next\n")
+	secret, accepted, err := (&Config{SecretFile: saved(t, "\ufeffkey\r\n"), AcceptSecretFile: saved(t, "next\n")}).secrets()
+	require.NoError(t, err)
+	require.Equal(t, []string{"key", "next"}, []string{string(secret), string(accepted)})
+}
+
+func loaded(t *testing.T, text string) *Config {
+	cfg := new(Config)
+	require.NoError(t, cfg.Load(saved(t, text)))
+	return cfg
+}
+
+func TestAddressesBeyondLoopbackNeedCredentials(t *testing.T) {
+	for text, want := range map[string]string{
+		"rails: [127.0.0.2:1, 127.0.0.3]\nnbd: ['unix:x', '[::1]:1', 'localhost:1']": "",
+		"rails: [127.0.0.2:1, 192.0.2.1:1]":                                          "secret-file is not set.*192.0.2.1:1.*--insecure",
+		"rails: 192.0.2.1:1\nrequire-tls: false":                                     "secret-file is not set",
+		"rails: 192.0.2.1:1\nsecret-file: key":                                       "",
+		"rails: 192.0.2.1:1\nnbd: ':1'\ninsecure: true":                              "",
+		"nbd: ':1'\nsecret-file: key":                                                "tls-clients is not set.*require-tls: false",
+		"nbd: storage:1\ntls-cert: c\nrequire-tls: true":                             "tls-clients is not set",
+		"nbd: ':1'\nrequire-tls: false":                                              "",
+		"nbd: ':1'\ntls-clients: ca":                                                 "",
+	} {
+		cfg := loaded(t, text)
+		if err := cfg.checkCredentials(cfg.Rails); want == "" {
+			require.NoError(t, err, text)
+		} else {
+			require.Regexp(t, want, err, text)
+		}
 	}
 }
 
-func TestWarnsBeyondLoopback(t *testing.T) {
-	core, logs := observer.New(zap.WarnLevel)
-	n := &Node{log: zap.New(core), cfg: Config{NBD: []string{"unix:x", "[::1]:1"}}}
-	n.warnOpen(parsed{listen: []string{"127.0.0.2:1"}})
-	n.warnOpen(parsed{listen: []string{"192.0.2.1:1"}, secret: []byte("key")})
-	require.Zero(t, logs.Len())
-	n.cfg.NBD = []string{":10809"}
-	n.warnOpen(parsed{listen: []string{"192.0.2.1:1"}})
-	require.Equal(t, 1, logs.FilterMessageSnippet("--secret-file").Len())
-	require.Equal(t, 1, logs.FilterMessageSnippet("--tls-clients").Len())
+func TestWhereClientsNeedTLS(t *testing.T) {
+	for text, want := range map[string][2]bool{ // locally, and beyond loopback
+		"tls-clients: ca":                     {false, true},
+		"tls-clients: ca\ninsecure: true":     {false, true},
+		"tls-clients: ca\nrequire-tls: true":  {true, true},
+		"tls-clients: ca\nrequire-tls: false": {false, false},
+	} {
+		cfg := loaded(t, text)
+		require.Equal(t, want, [2]bool{cfg.requiresTLS("unix:x"), cfg.requiresTLS("192.0.2.1:1")}, text)
+	}
+}
+
+func TestExclusiveIsTheDefault(t *testing.T) {
+	for text, want := range map[string]bool{"": true, "multi-conn: false": true, "multi-conn: true": false, "exclusive: false": false} {
+		require.Equal(t, want, loaded(t, text).exclusive(), text)
+	}
+}
+
+func TestEmptyDirectoryNeedsAFlag(t *testing.T) {
+	mountPoint := t.TempDir()
+	require.NoError(t, os.Mkdir(filepath.Join(mountPoint, "lost+found"), 0o700))
+	for _, cfg := range []Config{{Data: mountPoint}, {Data: filepath.Join(mountPoint, "disk1")}, {Data: mountPoint, Salvage: true}} {
+		cfg.Volume, cfg.Size, cfg.Rails = "v", 1<<20, []string{"127.0.0.1:1"}
+		_, err := Start(cfg)
+		require.ErrorIs(t, err, ErrConfig)
+		require.Regexp(t, "is empty: mount its disk.*--restored.*--new", err)
+	}
+	left, err := os.ReadDir(mountPoint)
+	require.NoError(t, err)
+	require.Len(t, left, 1, "a refused start must leave nothing that the next one could take for data")
 }
 
 func TestSecretsAreThoseOfTheCLI(t *testing.T) {

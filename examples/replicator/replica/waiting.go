@@ -35,7 +35,7 @@ const (
 
 const (
 	remedySettings = "restart the misconfigured node with the settings of the others"
-	remedyChoose   = "stop the node whose data you do not want, move its data directory away and start it again without --new"
+	remedyChoose   = "stop the node whose data you do not want, move its data directory away and start it once with --restored"
 	remedyMajority = "start the missing members; if a majority has lost its data for good, " +
 		"restart the node with the newest data with `replicator serve --force-survivor`"
 )
