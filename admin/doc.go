@@ -10,7 +10,8 @@
 //	POST /api/drain      drains the NIC in the form value nic; /api/undrain puts it back
 //	POST /login          exchanges the token for a cookie
 //
-// Without a token the server listens only on loopback, and checks the Host header to prevent DNS rebinding. With a token it may
+// Without a token the server listens only on loopback, and checks the Host header to prevent DNS rebinding. All users of the host
+// may then read, but only root and the process's own user may POST or PUT, and only on Linux. With a token it may
 // listen anywhere, and requires it as a bearer token or cookie. Cross-site writes are rejected. The server is plain HTTP, so use a
 // TLS proxy or an SSH tunnel on untrusted networks.
 //

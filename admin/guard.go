@@ -40,6 +40,9 @@ func newGuard(token string) *guard {
 
 // wrap puts the guard before a handler.
 func (g *guard) wrap(next http.Handler) http.Handler {
+	if g.token == nil {
+		next = ownersOnly(next)
+	}
 	next = g.cross.Handler(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
@@ -63,6 +66,20 @@ func (g *guard) wrap(next http.Handler) http.Handler {
 		default:
 			g.ask(w, r)
 		}
+	})
+}
+
+// ownersOnly lets every user of the host read, but only root and the node's user change anything.
+func ownersOnly(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet && r.Method != http.MethodHead {
+			if err := checkUser(r); err != nil {
+				http.Error(w, "only root and the node's user may change the node, but "+err.Error()+
+					" (use sudo, or give the node an admin token)", http.StatusForbidden)
+				return
+			}
+		}
+		next.ServeHTTP(w, r)
 	})
 }
 

@@ -76,7 +76,7 @@ type Panel struct {
 	Script []byte
 	// State, if set, returns the value that is encoded as the panel's JSON in /api/state.
 	State func() any
-	// Act, if set, runs a one-line command from any client with access to the dashboard. Its error is shown to that client.
+	// Act, if set, runs a one-line command from a client that may change the node. Its error is shown to that client.
 	Act func(ctx context.Context, command string) error
 }
 

@@ -1,0 +1,66 @@
+package admin
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"os"
+	"strconv"
+	"strings"
+)
+
+// checkUser returns an error unless a request on loopback comes from root, or from the user who runs this process.
+func checkUser(r *http.Request) error {
+	server, isTCP := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	client, err := netip.ParseAddrPort(r.RemoteAddr)
+	if !isTCP || err != nil {
+		return errNoOwner
+	}
+	user, err := ownerOf(client, server.AddrPort())
+	if err == nil && user != 0 && user != os.Geteuid() {
+		return fmt.Errorf("the client runs as user %d", user)
+	}
+	return err
+}
+
+var errNoOwner = errors.New("the client's user is unknown")
+
+// ownerOf returns the user of a TCP socket on this host. Linux lists an IPv4 connection of an IPv6 socket in the table for IPv6.
+func ownerOf(local, remote netip.AddrPort) (user int, err error) {
+	for _, table := range []struct {
+		path string
+		size int
+	}{{"/proc/self/net/tcp", net.IPv4len}, {"/proc/self/net/tcp6", net.IPv6len}} {
+		if table.size == net.IPv4len && !local.Addr().Unmap().Is4() {
+			continue
+		}
+		text, err := os.ReadFile(table.path)
+		if err != nil {
+			return 0, fmt.Errorf("%w: %w", errNoOwner, err)
+		}
+		ends := " " + asInTable(local, table.size) + " " + asInTable(remote, table.size) + " "
+		for line := range strings.Lines(string(text)) {
+			// The state, the queues, the timer and the retransmissions precede the user. A socket that its process has closed has no
+			// inode, and may be listed as root's.
+			const userField, inodeField = 4, 6
+			_, rest, _ := strings.Cut(line, ends)
+			if fields := strings.Fields(rest); len(fields) > inodeField && fields[inodeField] != "0" {
+				return strconv.Atoi(fields[userField])
+			}
+		}
+	}
+	return 0, errNoOwner
+}
+
+// asInTable formats an address as Linux does: 32-bit words in the host's byte order, and the port.
+func asInTable(address netip.AddrPort, size int) string {
+	ip := address.Addr().As16()
+	var b strings.Builder
+	for i := len(ip) - size; i < len(ip); i += 4 {
+		fmt.Fprintf(&b, "%08X", binary.NativeEndian.Uint32(ip[i:]))
+	}
+	return fmt.Sprintf("%s:%04X", &b, address.Port())
+}
