@@ -54,11 +54,11 @@ type settings struct {
 
 func main() {
 	var s settings
-	flag.StringVar(&s.db, "db", "", "PostgreSQL URL or SQLite file (default $WALLET_DB, or wallet.db)")
+	flag.StringVar(&s.db, "db", "", "PostgreSQL URL or SQLite file (default $WALLET_DB; without -seeds also wallet.db)")
 	flag.StringVar(&s.http, "http", "127.0.0.1:8080", "address of the HTTP front; empty for none")
 	flag.StringVar(&s.rails, "rails", "127.0.0.1:7400", "this node's addresses, one for each NIC, joined with commas")
 	flag.StringVar(&s.admin, "admin", "127.0.0.1:7480", "address of the dashboard and of /ready")
-	flag.IntVar(&s.quorum, "quorum", 1, "more than half of the members")
+	flag.IntVar(&s.quorum, "quorum", 0, "more than half of the members; required with -seeds")
 	flag.BoolVar(&s.client, "client", false, "run no grains, and use no database")
 	flag.Func("seeds", "the -rails of a member; may be repeated (default this node)", func(seed string) error {
 		s.seeds = append(s.seeds, seed)
@@ -68,8 +68,8 @@ func main() {
 	if flag.NArg() > 0 {
 		log.Fatalf("unexpected argument %q", flag.Arg(0))
 	}
-	if s.seeds == nil {
-		s.seeds = []string{s.rails}
+	if err := s.complete(); err != nil {
+		log.Fatal(err)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
@@ -78,11 +78,26 @@ func main() {
 	}
 }
 
+// complete fills in the defaults. Only a member that is alone has any for the database and the quorum: with files of their own, or each a
+// quorum by itself, members would disagree about the money.
+func (s *settings) complete() error {
+	s.db = cmp.Or(s.db, os.Getenv("WALLET_DB"))
+	switch {
+	case s.seeds == nil:
+		s.seeds, s.db, s.quorum = []string{s.rails}, cmp.Or(s.db, "wallet.db"), cmp.Or(s.quorum, 1)
+	case s.db == "" && !s.client:
+		return errors.New("with -seeds, all members need the same database: set -db or WALLET_DB")
+	case s.quorum == 0:
+		return errors.New("with -seeds, set -quorum to more than half of the members")
+	}
+	return nil
+}
+
 // run serves until ctx ends.
 func run(ctx context.Context, s settings) error {
 	var options []cluster.ConfigOption
 	if !s.client {
-		db, err := openStore(ctx, cmp.Or(s.db, os.Getenv("WALLET_DB"), "wallet.db"))
+		db, err := openStore(ctx, s.db)
 		if err != nil {
 			return fmt.Errorf("opening the database: %w", err)
 		}
@@ -122,6 +137,9 @@ func join(s settings, options []cluster.ConfigOption) (w wallet, err error) {
 		cfg.Rails = append(cfg.Rails, rail.TCP(address))
 	}
 	w.node, err = actors.Start(actors.NewSystem(), cfg)
+	if errors.Is(err, actors.ErrConfig) && len(cfg.Secret) == 0 {
+		err = fmt.Errorf("%w; $RAILYARD_SECRET is not set", err)
+	}
 	return w, err
 }
 

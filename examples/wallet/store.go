@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"os"
 	"strings"
 	"time"
 
@@ -38,6 +39,9 @@ func openStore(ctx context.Context, source string) (store, error) {
 		if strings.ContainsAny(source, "?=") || strings.Contains(source, "://") {
 			return store{}, errors.New("it is neither a postgres:// URL nor a plain file name")
 		}
+		if err := createPrivate(source); err != nil {
+			return store{}, err
+		}
 		driver, connections = "sqlite", 1 // SQLite has one writer at a time
 		source += "?_pragma=busy_timeout(5000)&_pragma=journal_mode(WAL)&_txlock=immediate"
 	}
@@ -56,6 +60,18 @@ func openStore(ctx context.Context, source string) (store, error) {
 		return store{}, errors.Join(err, db.Close())
 	}
 	return store{db}, nil
+}
+
+// createPrivate creates a file that other users cannot read, unless it exists. SQLite gives its journal the same mode.
+func createPrivate(path string) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if errors.Is(err, os.ErrExist) { // closing it again would drop the locks that this process holds on it
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return file.Close()
 }
 
 // load returns the zero state for a new account.

@@ -1,0 +1,32 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestOnlyALoneMemberHasDefaults(t *testing.T) {
+	t.Setenv("WALLET_DB", "")
+	seeds := []string{"127.0.0.1:7410"}
+	require.ErrorContains(t, (&settings{seeds: seeds, quorum: 2}).complete(), "set -db or WALLET_DB")
+	require.ErrorContains(t, (&settings{seeds: seeds, db: "shared.db"}).complete(), "set -quorum")
+	require.NoError(t, (&settings{seeds: seeds, quorum: 2, client: true}).complete())
+	alone := settings{rails: seeds[0]}
+	require.NoError(t, alone.complete())
+	require.Equal(t, settings{rails: seeds[0], seeds: seeds, db: "wallet.db", quorum: 1}, alone)
+}
+
+func TestOtherUsersCannotReadTheDatabase(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "wallet.db")
+	db, err := openStore(t.Context(), path)
+	require.NoError(t, err)
+	defer db.Close()
+	for _, file := range []string{path, path + "-wal"} {
+		info, err := os.Stat(file)
+		require.NoError(t, err)
+		require.EqualValues(t, 0o600, info.Mode().Perm(), file)
+	}
+}
