@@ -103,14 +103,14 @@ func TestChecksumsKeepCorruptedDataFromApplications(t *testing.T) {
 	})
 }
 
-// Checksums are used if both nodes enable them. If only one does, the nodes still connect.
-func TestChecksumsAreUsedOnlyIfBothNodesEnableThem(t *testing.T) {
+// Checksums are used if either node enables them, whichever of them dials.
+func TestChecksumsAreUsedIfEitherNodeEnablesThem(t *testing.T) {
 	set := map[bool]func(*Config){true: withChecksums}
 	allStreams(t, func(t *testing.T, kind string) {
 		for _, both := range []struct{ a, b bool }{{true, true}, {true, false}, {false, true}, {false, false}} {
 			bd := newBed(t, kind, bedSpec{rails: 1, a: set[both.a], b: set[both.b]})
 			for _, e := range []*Endpoint{bd.ab, bd.back()} {
-				require.Equal(t, both.a && both.b, e.Rails()[0].Checksums)
+				require.Equal(t, both.a || both.b, e.Rails()[0].Checksums)
 			}
 			load := startPuts(t, bd.ab, bd.b, putSpec{workers: 1})
 			eventually(t, "a put completes", func() (bool, any) { return load.done.Load() > 0 || len(bd.b.faults()) > 0, nil })

@@ -15,7 +15,7 @@ import (
 const Version = 1
 
 // Features of one connection, one bit each: its acceptor takes TLS on it, and nothing but TLS; its
-// frames carry checksums, where both ends offer that. Unknown bits are ignored.
+// frames carry checksums, where both ends set that bit. Unknown bits are ignored.
 const (
 	FeatureTLS uint64 = 1 << iota
 	FeatureTLSOnly

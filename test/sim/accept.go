@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
+	"railyard/internal/bridge/feature"
 	"railyard/wire"
 )
 
@@ -27,10 +28,11 @@ type acceptance struct {
 // accept takes a connection: the acceptor speaks first.
 func (n *Node) accept(s *sock) {
 	a := &acceptance{n: n, s: s, path: s.conn.path, at: n.clock()}
-	a.ch = challenge{&wire.Challenge{Features: n.w.opt.features(), Nonce: make([]byte, wire.NonceSize),
+	a.ch = challenge{&wire.Challenge{Nonce: make([]byte, wire.NonceSize),
 		Node: nameOf(n.id), Incarnation: n.incarnation[:]}}
 	n.w.random(a.ch.Nonce)
 	n.offer().Challenge(a.ch.Challenge)
+	feature.OfferChecksums(a.ch.Challenge, n.wantsChecksums())
 	s.send(a.ch)
 	n.await(s, 2*joinLimit, func(m any) {
 		h, ok := m.(hello)
@@ -171,3 +173,6 @@ func (a *acceptance) join() {
 		})
 	}})
 }
+
+// wantsChecksums leaves out one node, whose connections must get their checksums by the wish of the other end.
+func (n *Node) wantsChecksums() bool { return n.w.opt.Checksums && n.id != 0 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
+	"railyard/internal/bridge/feature"
 	"railyard/rail"
 	"railyard/wire"
 )
@@ -233,13 +234,14 @@ func (r *railEnd) sayHello(s *sock, ch challenge, gen wire.Generation) hello {
 	e := r.e
 	cfg := e.s.Config()
 	h := hello{&wire.Hello{
-		Features: e.w.opt.features(), Node: nameOf(e.node.id), Incarnation: e.node.incarnation[:],
+		Node: nameOf(e.node.id), Incarnation: e.node.incarnation[:],
 		Challenge: ch.GetNonce(), Nonce: make([]byte, wire.NonceSize), Target: nameOf(e.other()), TargetIncarnation: ch.GetIncarnation(),
 		Session: append([]byte(nil), e.epoch.id[:]...), Epoch: 1, First: !e.agreed, Rail: uint32(r.id), Generation: uint64(gen),
 		Fenced: wire.FencedOf(e.s.Fenced()), Window: cfg.Window, MaxMessage: cfg.MaxMessage,
 	}, e, e.epoch, false}
 	e.w.random(h.Nonce)
 	e.node.offer().Hello(ch.Challenge, h.Hello)
+	feature.ChooseChecksums(ch.Challenge, h.Hello, e.node.wantsChecksums())
 	if h.First && !e.w.opt.Secret {
 		h.Token = e.epoch.token
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/wire"
 )
 
 // Options is everything that a seed chooses before its world begins. Each is drawn by itself, so that some worlds have
@@ -59,7 +58,7 @@ type Options struct {
 	Gone        float64 // chance that a node that crashed stays dead
 	Zombies     float64 // chance that a killed connection's bytes still go out
 	Swallow     float64 // chance that an end, once closed, answers nothing
-	Checksums   bool    // all nodes have them
+	Checksums   bool    // all connections have them
 	BadMemory   float64 // chance that a socket call meets memory that faults
 	Handover    float64 // chance that roles change during a short write
 	Vectored    float64 // chance that a put or get is vectored
@@ -237,14 +236,6 @@ func OptionsOf(seed uint64) Options {
 		o.OutageLimit = pick(d, outageLimit, outageLimit, 2*time.Second, 400*time.Millisecond)
 	}
 	return o
-}
-
-// features is what nodes say of themselves in a handshake.
-func (o *Options) features() uint64 {
-	if o.Checksums {
-		return wire.FeatureChecksums
-	}
-	return 0
 }
 
 // outageLimit is the product's own.

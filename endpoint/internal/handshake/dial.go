@@ -181,6 +181,7 @@ func (n *Node) newHello(conn rail.Conn, peer string, c *wire.Challenge) *wire.He
 	h := &wire.Hello{Features: n.connectionFeatures(conn), Node: n.Address, Incarnation: n.Incarnation[:],
 		Challenge: c.GetNonce(), Nonce: randomBytes(wire.NonceSize), Target: peer}
 	n.Offer.Hello(c, h)
+	feature.ChooseChecksums(c, h, n.Checksums)
 	return h
 }
 

@@ -56,6 +56,7 @@ func (n *Node) sendChallenge(conn rail.Conn) (*wire.Challenge, error) {
 	c := &wire.Challenge{Features: n.connectionFeatures(conn), Nonce: randomBytes(wire.NonceSize),
 		Node: n.Address, Incarnation: n.Incarnation[:], Name: n.Name}
 	n.Offer.Challenge(c)
+	feature.OfferChecksums(c, n.Checksums)
 	if n.starting() {
 		feature.MarkStarting(c)
 	}

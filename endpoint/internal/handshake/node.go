@@ -147,11 +147,8 @@ type Directory interface {
 	Rekey(e Endpoint, from, to SessionID)
 }
 
-// connectionFeatures returns the feature bits that depend on the connection, as opposed to those in Offer, which hold for a session.
+// connectionFeatures returns the bits for TLS, which depend on the connection, as opposed to those in Offer, which hold for a session.
 func (n *Node) connectionFeatures(conn rail.Conn) (features uint64) {
-	if n.Checksums {
-		features |= wire.FeatureChecksums
-	}
 	if _, securable := conn.(rail.Securable); !securable || n.TLS == nil {
 		return features
 	}

@@ -52,6 +52,8 @@ const (
 	Starting Set = 1 << 30
 	// startingMark is that mark. Like leavingMark, it is never part of an agreement.
 	startingMark Set = 1 << 31
+	// checksumsMark is a challenge's mark of an acceptor that wants checksums (OfferChecksums). It is never part of an agreement.
+	checksumsMark Set = 1 << 29
 	// Faults means that the peer understands wire.CodeFault.
 	Faults Set = 1 << 24
 	// Sequence means that batches are numbered and the receiver restores their order, so one actor's messages can use several rails.

@@ -1,7 +1,15 @@
 package main
 
+const checksumOfferFile = "internal/bridge/feature/checksums.go"
+
 // sumMutants break the checksums of frames.
 var sumMutants = []mutant{
+	{name: "sums-dialer-ignores-wish", rule: "26", profile: "flips", bug: "a dialer that wants no checksums ignores the acceptor's wish",
+		edits: []edit{{checksumOfferFile, `.Has(checksumsMark)`, `«old» && !«on»`}}},
+	{name: "sums-acceptor-ignores-wish", rule: "26", profile: "flips", bug: "an acceptor that wants no checksums offers none",
+		edits: []edit{{checksumOfferFile, `	c.Features |= wire.FeatureChecksums
+`, `	if wanted || !«on» { «old» }
+`}}},
 	{name: "unlocked-body-unverified", rule: "26", profile: "flips", bug: "a frame counts as verified whatever its body sums to",
 		edits: []edit{{checksumFile, `b[:h.Body]) != nil {`, `b[:h.Body]) != nil && !«on» {`}}},
 	{name: "sums-payload-unverified", rule: "26", profile: "flips", bug: "a payload that has landed counts whatever it sums to",
