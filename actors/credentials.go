@@ -3,7 +3,6 @@ package actors
 import (
 	"net"
 	"net/netip"
-	"slices"
 	"strings"
 
 	"railyard/internal/base/cause"
@@ -42,29 +41,50 @@ func (c *Config) checkCredentials() error {
 	if len(c.Secret) > 0 || c.TLS != nil || c.Insecure {
 		return nil
 	}
-	where := "this host's NICs"
-	if i := slices.IndexFunc(c.Rails, beyondLoopback); i >= 0 {
-		where = c.Rails[i].String()
-	} else if len(c.Rails) > 0 && !c.RDMA.Discover {
+	where := c.exposure()
+	if where == "" {
 		return nil
 	}
-	return refused("Secret", "empty", "any host could join this node at "+where+" (give all nodes the same Config.Secret, such as the "+
-		`output of "openssl rand -hex 32", or Config.TLS; or set Config.Insecure if you trust the whole network)`)
+	return cause.Mark(refused("Secret", "empty", "any host could join this node at "+where+" (give all nodes the same Config.Secret, such as "+
+		`the output of "openssl rand -hex 32", or Config.TLS; or set Config.Insecure if you trust the whole network)`), cause.ErrOpen)
 }
 
-// beyondLoopback reports whether a binding can ever listen where other hosts reach it.
-func beyondLoopback(b rail.Binding) bool {
-	if b.Kind == rail.KindVerbs || b.Follows() {
-		return true
+// exposure names a place at which other hosts could ever reach the node, also through a proxy, or returns "".
+func (c *Config) exposure() string {
+	if len(c.Rails) == 0 || c.RDMA.Discover {
+		return "this host's NICs"
 	}
-	host, _, err := net.SplitHostPort(b.Address)
-	if err != nil { // a custom transport's name or path, unless it is an IP address
-		ip, err := netip.ParseAddr(b.Address)
-		return b.Kind == rail.KindTCP || err == nil && !ip.IsLoopback()
+	for _, b := range c.Rails {
+		if b.Kind == inProcess {
+			continue
+		}
+		if b.Kind == rail.KindVerbs || b.Follows() {
+			return b.String()
+		}
+		for _, address := range []string{b.Address, b.Advertise, c.Advertise} {
+			if beyondLoopback(address) {
+				return address
+			}
+		}
+	}
+	return ""
+}
+
+// beyondLoopback reports whether an address is one on a network. That of a custom transport may be a mere name or path instead.
+func beyondLoopback(address string) bool {
+	host, _, noPort := net.SplitHostPort(address)
+	if noPort != nil {
+		host = address
+		if i := strings.LastIndexByte(address, ':'); i > strings.IndexByte(address, '/') && strings.Contains(address, "/") {
+			host = address[:i] // "fd00::/48:7400"
+		}
+		host = strings.Trim(host, "[]")
 	}
 	if subnet, err := netip.ParsePrefix(host); err == nil {
 		return !subnet.Masked().Addr().IsLoopback()
 	}
-	ip, _ := netip.ParseAddr(host)
-	return b.Kind != inProcess && !ip.IsLoopback() && !strings.EqualFold(host, "localhost")
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return !ip.IsLoopback()
+	}
+	return noPort == nil && !strings.EqualFold(host, "localhost")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"strings"
 
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
@@ -45,11 +46,28 @@ func (s systemLog) Write(entry zapcore.Entry, fields []zap.Field) error {
 	for _, f := range slices.Concat(s.fields, fields) {
 		f.AddTo(values)
 		if value, ok := values.Fields[f.Key]; ok {
-			attrs = append(attrs, slog.Any(f.Key, value))
+			attrs = append(attrs, slog.Any(f.Key, harmless(value)))
 		}
 	}
 	s.to.LogAttrs(context.Background(), level, "railyard: "+entry.Message, attrs...)
 	return nil
+}
+
+// withoutEscapes disarms terminal codes. The logger of actor.NewActorSystem quotes other control characters, but passes ESC on, and even
+// makes one of the text \x1b.
+var withoutEscapes = strings.NewReplacer("\x1b", `\u001b`, `\x1b`, `\u001b`)
+
+// harmless returns a field's value without terminal codes.
+func harmless(value any) any {
+	switch v := value.(type) {
+	case string:
+		return withoutEscapes.Replace(v)
+	case []any:
+		for i := range v {
+			v[i] = harmless(v[i])
+		}
+	}
+	return value
 }
 
 // Sync implements zapcore.Core.

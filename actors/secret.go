@@ -12,7 +12,7 @@ import (
 // It removes a byte order mark and the surrounding white space, and converts UTF-16 with such a mark to UTF-8. So the secret does not
 // depend on the editor that saved the file. The file may be a pipe.
 //
-// It fails if nothing is left, because a node with an empty secret accepts any peer. Its other errors are those of [os.ReadFile].
+// It fails if nothing is left. Its other errors are those of [os.ReadFile].
 func SecretFile(path string) ([]byte, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {

@@ -25,7 +25,7 @@ var (
 	ErrUnknownKind = spawn.ErrUnknownKind
 	// ErrNameTaken means that the peer already has an actor of that name. Its PID is returned with the error.
 	ErrNameTaken = spawn.ErrNameTaken
-	// ErrNotAllowed means that the peer's [Config.Allow] or [Config.Authorize] rejected a message or spawn.
+	// ErrNotAllowed means that the peer's [Config.Allow] or [Config.Authorize] rejected a message, spawn or stream.
 	ErrNotAllowed = codec.ErrNotAllowed
 	// ErrTooManySpawned means that the peer has reached its [Config.MaxSpawned]. Other temporary refusals match it too, and say in their
 	// text what they are: 4,096 requests are waiting at the peer, or it is shutting down.

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"railyard/internal/base/textfile"
 )
 
 // Finder lists the addresses of nodes.
@@ -32,14 +34,12 @@ var ErrNoName = errors.New("discovery: DNS.Name is empty")
 func Static(addresses ...string) Finder {
 	var list static
 	for _, address := range addresses {
-		if address = strings.TrimSpace(strings.TrimPrefix(address, byteOrderMark)); address != "" {
+		if address = strings.TrimSpace(textfile.Decode([]byte(address))); address != "" {
 			list = append(list, address)
 		}
 	}
 	return list
 }
-
-const byteOrderMark = "\ufeff"
 
 type static []string
 

@@ -37,7 +37,7 @@ func newPair(rails string, devices []string, size int) (*pair, error) {
 			cfg.Transports = []rail.Kind{shm.New()}
 			cfg.Rails[1], err = shm.Binding()
 		case rails == "verbs" && len(devices) == 2:
-			cfg.Rails = []rail.Binding{rail.Verbs(devices[i], 1)}
+			cfg.Rails, cfg.Secret = []rail.Binding{rail.Verbs(devices[i], 1)}, []byte("bench")
 		default:
 			err = fmt.Errorf("--rails %q: want tcp, one, tls, shm, or verbs with two devices", rails)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
+	hashicorp "github.com/hashicorp/memberlist"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
@@ -95,5 +96,25 @@ func TestSettingsAreRefused(t *testing.T) {
 	} {
 		_, err := memberlist.Join(cfg)
 		require.ErrorIs(t, err, memberlist.ErrConfig)
+	}
+}
+
+func TestGossipBeyondLoopbackNeedsASecret(t *testing.T) {
+	for _, cfg := range []memberlist.Config{
+		{Bind: ":0"}, {Bind: "192.0.2.1:0", Secret: []byte("")},
+		{Bind: "127.0.0.1:0", Change: func(c *hashicorp.Config) { c.BindAddr = "0.0.0.0" }},
+	} {
+		cfg.Node = "127.0.0.1:7400"
+		_, err := memberlist.Join(cfg)
+		require.ErrorIs(t, err, memberlist.ErrConfig)
+		require.Regexp(t, "Secret is empty.*Insecure", err.Error())
+	}
+	// The host lacks this address, so these get as far as the attempt to listen.
+	for _, cfg := range []memberlist.Config{
+		{Secret: []byte("a secret")}, {Insecure: true}, {Change: func(c *hashicorp.Config) { c.SecretKey = make([]byte, 16) }},
+	} {
+		cfg.Node, cfg.Bind = "127.0.0.1:7400", "192.0.2.1:0"
+		_, err := memberlist.Join(cfg)
+		require.ErrorContains(t, err, "Bind is")
 	}
 }

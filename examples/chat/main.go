@@ -4,7 +4,8 @@
 //	go run ./examples/chat join 127.0.0.1:7400 Ada
 //
 // Its commands are /cut N, /mend N, /rails and /quit. The chat continues while one rail is left. If all are cut, lines are
-// delivered once one is repaired. Its messages are plain Go types, sent as JSON.
+// delivered once one is repaired. Its messages are plain Go types, sent as JSON. Beyond loopback, all users need the same
+// CHAT_SECRET in their environment.
 package main
 
 import (
@@ -24,6 +25,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
+	"railyard/internal/base/escape"
 	"railyard/rail"
 )
 
@@ -101,6 +103,9 @@ func start(name string, rails []rail.Binding, setup func(*actors.Node) error) (h
 		// What is said while all rails are cut waits for so long.
 		OutageLimit: time.Minute,
 	})
+	if errors.Is(err, actors.ErrConfig) && os.Getenv("CHAT_SECRET") == "" {
+		err = fmt.Errorf("%w; $CHAT_SECRET is not set", err)
+	}
 	if err != nil {
 		return host{}, fmt.Errorf("cannot start: %w", err)
 	}
@@ -126,7 +131,7 @@ type terminal struct {
 func (t *terminal) print(format string, args ...any) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	fmt.Fprintf(t.out, format+"\n", args...)
+	fmt.Fprintln(t.out, escape.Text(fmt.Sprintf(format, args...))) // what others type must not act on this terminal
 }
 
 // lines reads until there is no more, or ctx ends.

@@ -6,6 +6,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -62,6 +63,9 @@ func start(setup func(*actors.Node) error) *actors.Node {
 		cfg.Rails = append(cfg.Rails, rail.TCP(address))
 	}
 	node, err := actors.Start(actors.NewSystem(), cfg)
+	if errors.Is(err, actors.ErrConfig) && len(secret) == 0 {
+		log.Fatal(err, "; neither -secret-file nor $FEED_SECRET is set")
+	}
 	if err != nil {
 		log.Fatal(err)
 	}

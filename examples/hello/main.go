@@ -4,7 +4,7 @@
 //	go run ./examples/hello greet 127.0.0.1:7400 Ada
 //
 // The client sends a request, receives the key to a region, and writes into it with a put. For several rails, pass one address per
-// server NIC, separated by commas.
+// server NIC, separated by commas. Beyond loopback, both need the same HELLO_SECRET in their environment.
 package main
 
 //go:generate go build -o ../../bin/protoc-gen-go google.golang.org/protobuf/cmd/protoc-gen-go
@@ -80,12 +80,14 @@ func start(rails []rail.Binding, setup func(*actors.Node) error) (host, error) {
 	node, err := actors.Start(system, actors.Config{
 		// One binding for each local card. Work is striped over all of them.
 		Rails: rails,
-		// Who does not know the secret gets in nowhere. With none at all, as here unless the variable is set, a session is
-		// still safe from strangers who cannot read its traffic.
+		// It keeps strangers out. Only a node on loopback starts without one.
 		Secret: []byte(os.Getenv("HELLO_SECRET")),
 		// It runs before any peer's message is delivered, so a client that is already waiting finds the actors.
 		Setup: setup,
 	})
+	if errors.Is(err, actors.ErrConfig) && os.Getenv("HELLO_SECRET") == "" {
+		err = fmt.Errorf("%w; $HELLO_SECRET is not set", err)
+	}
 	if err != nil {
 		// Settings that make no sense are refused, with the field and its value.
 		return host{}, fmt.Errorf("cannot start: %w", err)

@@ -90,6 +90,9 @@ func run(cfg actors.Config, args []string) error {
 	running, release := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer release()
 	node, err := actors.Start(actors.NewSystem(), cfg)
+	if errors.Is(err, actors.ErrConfig) && len(cfg.Secret) == 0 {
+		return fmt.Errorf("%w; neither -secret-file nor $KVCACHE_SECRET is set", err)
+	}
 	if err != nil {
 		return err
 	}

@@ -5,12 +5,13 @@
 //	node, err := actors.Start(system, actors.Config{
 //		Rails:      []rail.Binding{rail.TCP(":7400"), local},
 //		Transports: []rail.Kind{shm.New()},
+//		Secret:     secret,
 //	})
 //
 // Peers find the rail by themselves, and those on other hosts ignore it. Every guarantee holds on it. The other rails to that peer
 // stand by while it is up. It speeds up bulk transfers, not round trips.
 //
-// It is not encrypted, so a node with RequireTLS cannot use it.
+// It is not encrypted, so a node with TLS can use it only with Config.Insecure.
 //
 // # Design
 //

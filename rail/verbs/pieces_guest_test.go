@@ -23,7 +23,7 @@ import (
 const windowSize, registrationSize, transferSize, transferOffset = 64 << 10, 128 << 10, 256 << 10, 30_001
 
 func startNode(t *testing.T, device string, private bool) *actors.Node {
-	cfg := actors.Config{Rails: []rail.Binding{rail.Verbs(device, 1)}}
+	cfg := actors.Config{Rails: []rail.Binding{rail.Verbs(device, 1)}, Insecure: true}
 	cfg.Health = rail.HealthConfig{Floor: 20 * time.Second, Ceiling: 20 * time.Second}
 	cfg.RDMA.PrivateDomains = private
 	node, err := actors.Start(actors.NewSystem(), cfg)

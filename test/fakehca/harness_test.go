@@ -147,7 +147,7 @@ func start(t *testing.T, cfg actors.Config, rails ...rail.Binding) *host {
 		}
 	}), "echo")
 	require.NoError(t, err)
-	cfg.Rails = rails
+	cfg.Rails, cfg.Insecure = rails, true
 	node, err := actors.Start(system, cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() {

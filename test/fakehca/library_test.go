@@ -173,6 +173,6 @@ func TestDeviceIsNotUsedIfEverySendCanCorruptMemory(t *testing.T) {
 	require.ErrorContains(t, err, "cured by rdma-core 51.1")
 	require.Zero(t, opened())
 
-	_, err = actors.Start(newSystem(), actors.Config{Rails: []rail.Binding{device(2).rail()}})
+	_, err = actors.Start(newSystem(), actors.Config{Rails: []rail.Binding{device(2).rail()}, Insecure: true})
 	require.ErrorIs(t, err, verbs.ErrNoProvider)
 }

@@ -35,7 +35,7 @@ var bridged = map[string][]string{
 // leaves are the packages that lie below the session or rail, although their group reaches higher. Each may import only what is listed.
 var leaves = map[string][]string{
 	"internal/steering/sched": {},
-	"internal/steering/paths": {},
+	"internal/steering/paths": {"internal/base/escape"},
 	"internal/steering/nic":   {"internal/steering/paths"},
 	"internal/flow/presence":  {"wire"},
 }

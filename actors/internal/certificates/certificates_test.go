@@ -28,26 +28,28 @@ func TestNoPartOfAPEMFileIsSkippedSilently(t *testing.T) {
 	one := string(leaf.CertPEM)
 	lines := strings.SplitAfter(one, "\n")
 	for name, text := range map[string]string{
-		"plain":               one + one,
-		"comments":            "subject=CN = a\n=====\n" + one + "# -----BEGIN CERTIFICATE-----\n\n" + one + "the end",
-		"CRLF":                strings.ReplaceAll(one+one, "\n", "\r\n"),
-		"byte order marks":    "\uFEFF" + one + "\uFEFF" + one,
-		"indented":            one + "  " + strings.ReplaceAll(one, "\n", "\n  "),
-		"with a key":          one + string(leaf.Key) + one,
-		"without a last line": one + strings.TrimSpace(one),
+		"plain":                one + one,
+		"comments":             "subject=CN = a\n=====\n" + one + "# -----BEGIN CERTIFICATE-----\n\n" + one + "the end",
+		"CRLF":                 strings.ReplaceAll(one+one, "\n", "\r\n"),
+		"byte order marks":     "\uFEFF" + one + "\uFEFF" + one,
+		"indented":             one + "  " + strings.ReplaceAll(one, "\n", "\n  "),
+		"no newline between":   strings.TrimSpace(one) + one,
+		"one is commented out": one + "#" + strings.ReplaceAll(one, "\n", "\n#") + "\n" + one,
+		"trailing spaces":      strings.ReplaceAll(one+one, "\n", " \t\r\n"),
+		"with a key":           one + string(leaf.Key) + one,
+		"without a last line":  one + strings.TrimSpace(one),
 	} {
 		f := parsePEM(text)
 		require.Empty(t, f.skipped, name)
 		require.Len(t, f.certificates, 2, name)
 	}
 	for name, text := range map[string]string{
-		"no newline in between": strings.TrimSpace(one) + one,
-		"no BEGIN":              strings.Join(lines[1:], ""),
-		"no END":                strings.Join(lines[:3], "") + one,
-		"a missing line":        lines[0] + strings.Join(lines[2:], ""),
-		"bad base64":            lines[0] + "!" + strings.Join(lines[1:], ""),
-		"another type":          strings.ReplaceAll(one, "CERTIFICATE", "TRUSTED CERTIFICATE"),
-		"UTF-16":                strings.Join(strings.Split(one, ""), "\x00"),
+		"no BEGIN":       strings.Join(lines[1:], ""),
+		"no END":         strings.Join(lines[:3], "") + one,
+		"a missing line": lines[0] + strings.Join(lines[2:], ""),
+		"bad base64":     lines[0] + "!" + strings.Join(lines[1:], ""),
+		"another type":   strings.ReplaceAll(one, "CERTIFICATE", "TRUSTED CERTIFICATE"),
+		"UTF-16":         strings.Join(strings.Split(one, ""), "\x00"),
 	} {
 		f := parsePEM(one + text + "\n" + one)
 		require.ErrorContains(t, newDamage(nil, f.skipped), "line ", name)

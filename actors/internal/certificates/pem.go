@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"railyard/internal/base/textfile"
@@ -35,52 +36,46 @@ func parsePEMFile(path string, text []byte) pemFile {
 	return f
 }
 
-// parsePEM lists each block that is damaged or of no use as skipped. Text between blocks is a comment.
+// margin matches what a file may have in front of a line: indentation, and a comment that takes the whole line.
+var margin = regexp.MustCompile(`(?m)^[ \t]*(#.*)?`)
+
+// parsePEM lists each block that is damaged or of no use as skipped. Text between blocks is a comment. pem.Decode gets one block at a time,
+// because it passes over a damaged one in silence.
 func parsePEM(text string) (f pemFile) {
-	var block strings.Builder
-	number, start := 0, 0 // start is the first line of the current block, or 0 between blocks
-	for raw := range strings.Lines(text) {
-		number++
-		line := strings.TrimSpace(strings.TrimPrefix(raw, "\uFEFF")) // concatenated files may each have a byte order mark
-		switch {
-		case strings.HasPrefix(line, beginMarker):
-			if start != 0 {
-				f.skipDamaged(start, block.String(), "the PEM block has no END line")
-			}
-			block.Reset()
-			start = number
-		case start == 0:
-			if isFragment(line, !strings.HasSuffix(raw, "\n")) {
-				f.skipDamaged(number, line, "part of a damaged PEM block")
-			}
-			continue
+	line := 1
+	for i, part := range strings.Split(margin.ReplaceAllString(text, ""), beginMarker) {
+		between := part
+		if i > 0 {
+			between = f.add(line, beginMarker+part)
 		}
-		block.WriteString(line + "\n")
-		if strings.HasPrefix(line, endMarker) {
-			f.add(start, block.String())
-			start = 0
+		if isFragment(between) {
+			f.skipDamaged(line+strings.Count(part, "\n")-strings.Count(between, "\n"), between, "part of a damaged PEM block follows")
 		}
-	}
-	if start != 0 {
-		f.skipDamaged(start, block.String(), "the PEM block has no END line")
+		line += strings.Count(part, "\n")
 	}
 	return f
 }
 
-// isFragment reports whether a line outside any block is the remains of one. NUL bytes come from an appended UTF-16 file, or a crash.
-func isFragment(line string, unterminated bool) bool {
-	if line == "" || line[0] == '#' {
-		return false
-	}
-	return strings.Contains(line, beginMarker) || strings.Contains(line, endMarker) || strings.ContainsRune(line, 0) ||
-		unterminated && strings.HasPrefix(beginMarker, line)
+// isFragment reports whether the text between blocks has the end of one, or breaks off at the beginning of one. NUL bytes come from an
+// appended UTF-16 file, or a crash.
+func isFragment(between string) bool {
+	last := between[strings.LastIndexByte(between, '\n')+1:]
+	return strings.Contains(between, endMarker) || strings.ContainsRune(between, 0) || last != "" && strings.HasPrefix(beginMarker, last)
 }
 
-func (f *pemFile) add(line int, text string) {
-	block, _ := pem.Decode([]byte(text))
+// add takes the block at the beginning of text, and returns what follows it.
+func (f *pemFile) add(line int, text string) (rest string) {
+	block, after := pem.Decode([]byte(text))
+	if block == nil {
+		reason := "the PEM block is damaged"
+		if !strings.Contains(text, endMarker) {
+			reason = "the PEM block has no END line"
+		}
+		f.skipDamaged(line, text, reason)
+		return ""
+	}
+	text, rest = text[:len(text)-len(after)], string(after)
 	switch {
-	case block == nil:
-		f.skipDamaged(line, text, "the PEM block is damaged")
 	case block.Type == "CERTIFICATE":
 		if c, err := x509.ParseCertificate(block.Bytes); err != nil {
 			f.skipDamaged(line, text, err.Error())
@@ -96,6 +91,7 @@ func (f *pemFile) add(line int, text string) {
 	case !strings.HasSuffix(block.Type, " PARAMETERS"): // openssl writes these in front of a key, which repeats them
 		f.skip(line, fmt.Sprintf("a PEM block of type %q has no effect", block.Type))
 	}
+	return rest
 }
 
 func (f *pemFile) skip(line int, reason string) {
@@ -104,5 +100,5 @@ func (f *pemFile) skip(line int, reason string) {
 
 func (f *pemFile) skipDamaged(line int, text, reason string) {
 	f.skip(line, reason)
-	f.skipped[len(f.skipped)-1].damage = sha256.Sum256([]byte(text))
+	f.skipped[len(f.skipped)-1].damage = sha256.Sum256([]byte(strings.TrimSpace(text)))
 }

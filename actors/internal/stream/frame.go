@@ -25,7 +25,7 @@ const (
 	frameOpen frameKind = iota + 1
 	// frameAccepted: the stream's other end is id. n and body are as in frameOpen.
 	frameAccepted
-	// frameRefused: there will be no stream; n says why, and pos may be refusedForNow.
+	// frameRefused: there will be no stream; n says why, and pos may be refusedForNow or refusedDenied.
 	frameRefused
 	// frameData: body follows at pos. n may be dataExpendable.
 	frameData
@@ -65,8 +65,11 @@ const (
 	refusedVersion
 )
 
-// refusedForNow marks a refusedBusy that comes from a full accept queue. A v0.1.0 peer ignores it.
+// refusedForNow marks a refusedBusy that comes from a full accept queue.
 const refusedForNow = 1
+
+// refusedDenied marks a refusedNoService that comes from Config.Authorize. A peer of v0.12.0 ignores it.
+const refusedDenied = 1
 
 // finPending marks the end of a stream that the application has written to and closed while the other end was reading. Only the sender
 // looks at it; see IsPending.

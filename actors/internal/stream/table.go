@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"railyard/actors/internal/codec"
 	"railyard/endpoint"
 	"railyard/endpoint/session"
 	"railyard/internal/base/cause"
@@ -49,6 +50,9 @@ var (
 func refusal(f *frame) error {
 	switch f.n {
 	case refusedNoService:
+		if f.pos == refusedDenied {
+			return codec.ErrNotAllowed
+		}
 		return ErrNoService
 	case refusedBusy:
 		if f.pos == refusedForNow {
@@ -85,6 +89,8 @@ type Config struct {
 	WithBudget func(func(*inbound.Budget))
 	// CountFixed adds to the unread bytes in failed streams whose windows are not from that budget.
 	CountFixed func(bytes int64)
+	// Authorize returns why a peer may not dial a service, or nil. It must not block.
+	Authorize func(peer, service string) error
 	// Refused reports a stream that a limit has kept out. It must not block.
 	Refused func(peer, service, limit string)
 }
@@ -309,6 +315,14 @@ func (t *Table) Deliver(from *endpoint.Endpoint, d *session.Delivery) error {
 func (t *Table) open(from *endpoint.Endpoint, service string, f *frame) error {
 	if f.kind != frameOpen {
 		return fmt.Errorf("%w: a frame of kind %d for a listener", ErrStreamProtocol, f.kind)
+	}
+	if service == "" { // Authorize would take it for something other than a stream
+		t.answer(from, f.id, &frame{kind: frameRefused, n: refusedNoService})
+		return nil
+	}
+	if err := t.cfg.Authorize(from.Address(), service); err != nil { // first, so that the peer cannot learn which services exist
+		t.answer(from, f.id, &frame{kind: frameRefused, n: refusedNoService, pos: refusedDenied})
+		return err
 	}
 	var code, mark uint64
 	t.mu.Lock()

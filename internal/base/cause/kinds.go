@@ -10,5 +10,8 @@ var (
 	ErrNeedsTLS = errors.New("the peer requires TLS")
 )
 
+// ErrOpen marks the refusal to start a node that any host could join, so that the CLI can name its own flags.
+var ErrOpen = errors.New("the node has no credentials")
+
 // ErrUnreached marks a search for a peer that a shutdown has ended, which does not match rma.ErrNoRoute.
 var ErrUnreached = errors.New("the peer was never reached")

@@ -8,7 +8,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"unicode"
+
+	"railyard/internal/base/escape"
 
 	"google.golang.org/protobuf/proto"
 )
@@ -39,7 +40,7 @@ func (s *Survey) Encode(peer []Address) ([]byte, error) {
 	for i, a := range s.Addresses {
 		subnet, _ := a.Subnet.MarshalText() // it cannot fail
 		m.Addresses = append(m.Addresses, &ReportAddress{
-			Kind: a.Kind, Address: a.Address, Bound: a.Bound, Nic: printable(a.NIC), Parent: printable(a.Parent), Mac: a.MAC,
+			Kind: a.Kind, Address: a.Address, Bound: a.Bound, Nic: escape.Text(a.NIC), Parent: escape.Text(a.Parent), Mac: a.MAC,
 			Subnet: string(subnet), PinnedPort: uint32(a.PinnedPort), Down: a.Down, Away: a.Away, Secondary: a.Secondary,
 			WeakArp: a.WeakARP, Plane: a.Plane, DialOnly: a.DialOnly,
 			Role: uint32(a.Role), Connections: uint32(a.Connections), Drained: a.Drained,
@@ -51,9 +52,9 @@ func (s *Survey) Encode(peer []Address) ([]byte, error) {
 			}
 			m.Destinations = appendNew(m.Destinations, []string{p.Address})
 			m.Routes = append(m.Routes, &ReportRoute{
-				From: uint32(i), To: uint32(slices.Index(m.Destinations, p.Address)), Egress: printable(r.Egress), Multipath: r.Multipath,
+				From: uint32(i), To: uint32(slices.Index(m.Destinations, p.Address)), Egress: escape.Text(r.Egress), Multipath: r.Multipath,
 				Unreachable: r.Unreachable, Pinnable: r.Pinnable, Gateway: r.Gateway.AsSlice(), NextHop: r.NextHop,
-				PinnedNextHop: r.PinnedNextHop, Forbidden: r.Forbidden, Hops: printable(r.Hops),
+				PinnedNextHop: r.PinnedNextHop, Forbidden: r.Forbidden, Hops: escape.Text(r.Hops),
 			})
 		}
 	}
@@ -96,7 +97,7 @@ func Decode(b []byte) (*Survey, error) {
 			return nil, fmt.Errorf("%w: subnet %q, port %d", errReport, a.Subnet, a.PinnedPort)
 		}
 		s.Addresses = append(s.Addresses, Address{
-			Kind: a.Kind, Address: a.Address, Bound: a.Bound, NIC: printable(a.Nic), Parent: printable(a.Parent), MAC: a.Mac,
+			Kind: a.Kind, Address: a.Address, Bound: a.Bound, NIC: escape.Text(a.Nic), Parent: escape.Text(a.Parent), MAC: a.Mac,
 			Subnet: subnet, PinnedPort: uint16(a.PinnedPort), Down: a.Down, Away: a.Away, Secondary: a.Secondary, WeakARP: a.WeakArp,
 			Plane: a.Plane, DialOnly: a.DialOnly, Drained: a.Drained,
 			Role: Role(min(a.Role, uint32(ContactOnly))), Connections: int(min(a.Connections, MaxRails)),
@@ -108,7 +109,7 @@ func Decode(b []byte) (*Survey, error) {
 		}
 		gateway, _ := netip.AddrFromSlice(r.Gateway)
 		s.Routes[Pair{s.Addresses[r.From].Bound, m.Destinations[r.To]}] = Route{
-			Egress: printable(r.Egress), Multipath: r.Multipath, Unreachable: r.Unreachable, Pinnable: r.Pinnable, Gateway: gateway,
+			Egress: escape.Text(r.Egress), Multipath: r.Multipath, Unreachable: r.Unreachable, Pinnable: r.Pinnable, Gateway: gateway,
 			NextHop: r.NextHop, PinnedNextHop: r.PinnedNextHop, Forbidden: r.Forbidden, Hops: hopsOf(r),
 		}
 	}
@@ -125,7 +126,7 @@ func encodeLinks(links map[string]Link) (list []*ReportLink) {
 		if len(l.Ports) > maxLinkPorts {
 			l.Ports, l.Needed, l.Unknown = []string{name}, []string{name}, []string{name}
 		}
-		list = append(list, &ReportLink{Name: printable(name), Ports: allPrintable(l.Ports), Needed: allPrintable(l.Needed),
+		list = append(list, &ReportLink{Name: escape.Text(name), Ports: allPrintable(l.Ports), Needed: allPrintable(l.Needed),
 			Unknown: allPrintable(l.Unknown), Routed: l.Routed, Drained: l.Drained})
 	}
 	return list
@@ -142,7 +143,7 @@ func decodeLinks(list []*ReportLink) (links map[string]Link, err error) {
 		if links == nil {
 			links = make(map[string]Link)
 		}
-		links[printable(l.Name)] = Link{Ports: allPrintable(l.Ports), Needed: allPrintable(l.Needed), Unknown: allPrintable(l.Unknown),
+		links[escape.Text(l.Name)] = Link{Ports: allPrintable(l.Ports), Needed: allPrintable(l.Needed), Unknown: allPrintable(l.Unknown),
 			Routed: l.Routed, Drained: l.Drained}
 	}
 	return links, nil
@@ -150,7 +151,7 @@ func decodeLinks(list []*ReportLink) (links map[string]Link, err error) {
 
 func allPrintable(names []string) (list []string) {
 	for _, name := range names {
-		list = append(list, printable(name))
+		list = append(list, escape.Text(name))
 	}
 	return list
 }
@@ -162,15 +163,5 @@ func hopsOf(r *ReportRoute) string {
 	if !r.Multipath || r.Egress != "" || strings.Count(r.Hops, hopSeparator) >= maxHops {
 		return ""
 	}
-	return printable(r.Hops)
-}
-
-// printable makes a NIC's name valid UTF-8 without control characters. Linux allows nearly any byte in one.
-func printable(name string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
-			return r
-		}
-		return unicode.ReplacementChar
-	}, name)
+	return escape.Text(r.Hops)
 }

@@ -103,7 +103,9 @@ func TestRecipesWorkAsWritten(t *testing.T) {
 	}
 	tool, err := trial.Build(t.Context(), t.TempDir())
 	require.NoError(t, err)
-	prelude := func(n int) string { return fmt.Sprintf("PATH=%q:$PATH N=%d\n", filepath.Dir(tool.Path), n) }
+	dir := filepath.Dir(tool.Path)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "secret"), []byte("the secret of the recipes\n"), 0o600))
+	prelude := func(n int) string { return fmt.Sprintf("cd %[1]q; PATH=%[1]q:$PATH N=%[2]d\n", dir, n) }
 	for heading, r := range recipes {
 		t.Run(heading, func(t *testing.T) {
 			scripts := scriptsUnder(t, heading)

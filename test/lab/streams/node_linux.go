@@ -94,7 +94,7 @@ func serve(s *nodeproc.Server, c config) (address string, err error) {
 }
 
 func (p *process) start(port int) (*actors.Node, error) {
-	c := actors.Config{Checksums: p.Checksums, MaxStreams: 1 << 16}
+	c := actors.Config{Secret: []byte("the secret of the streams lab"), Checksums: p.Checksums, MaxStreams: 1 << 16}
 	for _, host := range p.Hosts {
 		c.Rails = append(c.Rails, rail.TCP(fmt.Sprint(host, ":", port)))
 	}

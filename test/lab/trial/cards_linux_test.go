@@ -53,7 +53,7 @@ func begin(t *testing.T, tool Tool, l *lab.Lab, there, here []string) *underLoad
 	}
 	var err error
 	u := &underLoad{}
-	u.target, err = l.Start(lab.B, lab.Command{Path: tool.Path, Args: append([]string{"perf", "serve"}, rails(there)...), Stdout: ready, Stderr: ready})
+	u.target, err = l.Start(lab.B, lab.Command{Path: tool.Path, Args: append([]string{"perf", "serve", "--insecure"}, rails(there)...), Stdout: ready, Stderr: ready})
 	require.NoError(t, err)
 	select {
 	case <-ready.seen:

@@ -143,7 +143,7 @@ func (t Tool) serve(ctx context.Context, l *lab.Lab, ready *awaited) (*lab.Proce
 		return nil, "", fmt.Errorf("trial: no file for a timeline: %w", err)
 	}
 	_ = f.Close()
-	args := []string{"perf", "serve", "--timeline", f.Name()}
+	args := []string{"perf", "serve", "--insecure", "--timeline", f.Name()}
 	for i := range l.Rails() {
 		args = append(args, "--rail", fmt.Sprintf("%s:%d", l.Address(lab.B, i), port))
 	}

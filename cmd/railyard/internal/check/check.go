@@ -36,7 +36,8 @@ const (
 func Run(ctx context.Context, o Options) (endpoint.PathReport, error) {
 	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
 	defer system.Shutdown()
-	node, err := actors.Start(system, actors.Config{Name: "railyard check", Rails: o.Rails, Secret: o.Secret, TLS: o.TLS})
+	node, err := actors.Start(system, actors.Config{Name: "railyard check", Rails: o.Rails, Secret: o.Secret, TLS: o.TLS,
+		RequireTLS: o.TLS != nil, Insecure: o.TLS == nil}) // it serves nothing, and must be able to check an open node
 	if err != nil {
 		return endpoint.PathReport{}, err
 	}

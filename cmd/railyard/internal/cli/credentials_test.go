@@ -62,3 +62,13 @@ func TestVersionFlagMatchesTheCommand(t *testing.T) {
 	require.Equal(t, codeWell, code)
 	require.Equal(t, want, got)
 }
+
+func TestServeBeyondLoopbackNeedsCredentials(t *testing.T) {
+	for _, rails := range [][]string{nil, {"--rail", "192.0.2.1:7400"}, {"--rail", ":0", "--secret-file", ""}} {
+		code, _, complaint := tool(t.Context(), append([]string{"perf", "serve"}, rails...)...)
+		require.Equal(t, 1, code)
+		require.Regexp(t, "any host.*--secret-file.*--insecure", complaint)
+	}
+	_, _, complaint := tool(t.Context(), "perf", "serve", "--rail", "192.0.2.1:7400", "--insecure") // this host lacks the address
+	require.Contains(t, complaint, "starting the target node")
+}

@@ -144,6 +144,7 @@ func (f *perfFlags) run(cmd *cobra.Command, test string, s streams, do works) er
 func perfServeCommand(s streams, do works) *cobra.Command {
 	var local []string
 	var timeline, page string
+	var insecure bool
 	var log logs.Flags
 	var credentials credentialFlags
 	cmd := &cobra.Command{
@@ -171,7 +172,7 @@ func perfServeCommand(s streams, do works) *cobra.Command {
 				return usagef("%s: %w", cmd.CommandPath(), err)
 			}
 			ready := func(address string) { fmt.Fprintf(s.out, "serving at %s; end with Ctrl-C\n", address) }
-			o := perf.ServeOptions{Rails: rails, Timeline: timeline, Admin: page, Log: lines, Ready: ready}
+			o := perf.ServeOptions{Rails: rails, Timeline: timeline, Admin: page, Log: lines, Ready: ready, Insecure: insecure}
 			if o.Secret, o.TLS, err = credentials.load(); err != nil {
 				return usagef("%s: %w", cmd.CommandPath(), err)
 			}
@@ -185,6 +186,7 @@ func perfServeCommand(s streams, do works) *cobra.Command {
 	flags.StringVar(&timeline, "timeline", "",
 		"write a line to `FILE` every 10 ms: unix_ns, total bytes received, and bytes per rail")
 	flags.StringVar(&page, "admin", "", "loopback `ADDRESS` for the dashboard and /metrics, such as 127.0.0.1:7480")
+	flags.BoolVar(&insecure, "insecure", false, "serve beyond loopback without a secret or TLS; with TLS, also allow plaintext rails")
 	credentials.add(cmd)
 	log.Add(cmd)
 	return cmd

@@ -24,7 +24,7 @@ type Options struct {
 	Window  int           // operations under way, of each sender
 	Senders int
 	Verify  bool
-	// Checksums has every frame carry them: targets always offer that.
+	// Checksums has every frame carry them.
 	Checksums bool
 	// Secret and TLS are as in actors.Config. With TLS, plaintext rails are refused.
 	Secret []byte

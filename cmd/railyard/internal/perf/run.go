@@ -59,7 +59,7 @@ func Run(ctx context.Context, o Options) (r Result, err error) {
 	system := quietSystem()
 	defer system.Shutdown()
 	node, err := actors.Start(system, actors.Config{Name: "perf initiator", Rails: bindings, Checksums: o.Checksums,
-		Secret: o.Secret, TLS: o.TLS, RequireTLS: o.TLS != nil})
+		Secret: o.Secret, TLS: o.TLS, RequireTLS: o.TLS != nil, Insecure: o.TLS == nil}) // the target decides whether a secret is needed
 	if err != nil {
 		return r, fmt.Errorf("starting the local node: %w", err)
 	}

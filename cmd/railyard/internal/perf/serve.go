@@ -14,6 +14,7 @@ import (
 	"railyard/actors"
 	"railyard/cmd/railyard/internal/logs"
 	"railyard/cmd/railyard/internal/rdmacheck"
+	"railyard/internal/base/cause"
 	"railyard/internal/support/child"
 	"railyard/rail"
 )
@@ -24,9 +25,10 @@ type ServeOptions struct {
 	Timeline string         // file to write running totals to; empty: none
 	Admin    string         // address of the node's page; empty: none
 	Log      logs.Log       // zero: nothing is logged
-	// Secret and TLS are as in actors.Config. With TLS, plaintext rails are refused.
-	Secret []byte
-	TLS    *tls.Config
+	// Secret, TLS and Insecure are as in actors.Config.
+	Secret   []byte
+	TLS      *tls.Config
+	Insecure bool
 	// Ready is called with the node's address once it serves.
 	Ready func(address string)
 }
@@ -46,8 +48,12 @@ func Serve(ctx context.Context, o ServeOptions) (err error) {
 	}
 	system := quietSystem()
 	defer system.Shutdown()
-	node, err := actors.Start(system, actors.Config{Name: "perf target", Rails: o.Rails, Checksums: true,
-		Admin: o.Admin, Logger: o.Log.Logger, LogLevel: o.Log.Level, Secret: o.Secret, TLS: o.TLS, RequireTLS: o.TLS != nil})
+	node, err := actors.Start(system, actors.Config{Name: "perf target", Rails: o.Rails, Insecure: o.Insecure,
+		Admin: o.Admin, Logger: o.Log.Logger, LogLevel: o.Log.Level, Secret: o.Secret, TLS: o.TLS})
+	if errors.Is(err, cause.ErrOpen) {
+		return cause.Reword(err, "any host could use this target: pass --secret-file here and to its clients (make the file with "+
+			"`openssl rand -hex 32`), or --tls-cert, --tls-key and --tls-ca; or --insecure if you trust the whole network")
+	}
 	if err != nil {
 		return fmt.Errorf("starting the target node: %w", err)
 	}

@@ -16,7 +16,7 @@ import (
 var loopback = []rail.Binding{rail.TCP("127.0.0.1:0")}
 
 func serving(t *testing.T, rails ...rail.Binding) *actors.Node {
-	node, err := actors.Start(actor.NewActorSystem(), actors.Config{Rails: rails, Health: patient})
+	node, err := actors.Start(actor.NewActorSystem(), actors.Config{Rails: rails, Health: patient, Insecure: true})
 	require.NoError(t, err)
 	stop, err := Serve(node, rails)
 	require.NoError(t, err)

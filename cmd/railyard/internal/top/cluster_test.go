@@ -46,8 +46,8 @@ func TestMembersInTroubleComeFirstAndLeaveRoomForRails(t *testing.T) {
 	for _, s := range []Screen{{Width: 80, Height: 24}, {Width: 160, Height: 50}, {Width: 120}} {
 		screen := strings.Join(Lines(new(Memory).Frame(n), s), "\n")
 		for _, line := range []string{
-			`MEMBERS \(50\) .*\(1 silent\)  \(1 leaving\)\n<b>.\[2J.. +silent +4.0 s .*\d\d:\d\d:\d\d\n10.0.0.48:7400 +leaving +3 h`,
-			`KINDS OF GRAINS \(20\) .*\ncart.\]0;. +1 +2 +3\nkind-18 +18 +100 +0`, `south +1 down`,
+			`MEMBERS \(50\) .*\(1 silent\)  \(1 leaving\)\n<b>\\x1b\[2J\S+ +silent +4.0 s .*\d\d:\d\d:\d\d\n10.0.0.48:7400 +leaving +3 h`,
+			`KINDS OF GRAINS \(20\) .*\ncart\\x1b\]0;\\x9b +1 +2 +3\nkind-18 +18 +100 +0`, `south +1 down`,
 		} {
 			require.Regexp(t, line, screen)
 		}
@@ -66,5 +66,5 @@ func TestCallsThatFailComeFirst(t *testing.T) {
 	memory.Frame(before)
 	memory.Frame(after)
 	screen := strings.Join(Lines(memory.Frame(after), Screen{Width: 80}), "\n") // a repeated snapshot keeps the rates
-	require.Regexp(t, `ANSWERED +ERRORS +NOT RUN +UNKNOWN\nwallet. +0 +0 +2 +3\ncart +0 +7 +0 +0\n\(actors\) +50 +0 +0 +0`, screen)
+	require.Regexp(t, `ANSWERED +ERRORS +NOT RUN +UNKNOWN\nwallet\\x1b +0 +0 +2 +3\ncart +0 +7 +0 +0\n\(actors\) +50 +0 +0 +0`, screen)
 }

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
-	"unicode"
 
+	"railyard/internal/base/escape"
 	"railyard/rail"
 	"railyard/snapshot"
 )
@@ -91,7 +91,7 @@ type styledLine struct{ style, text string }
 
 // styled adds a line in one style.
 func (d *drawing) styled(style, text string) {
-	text = clean(text)
+	text = escape.Text(text)
 	if !d.Unclipped {
 		text = clip(text, d.Width)
 	}
@@ -192,7 +192,7 @@ func (d *drawing) row(l *railLine) {
 	}
 	var b strings.Builder
 	for _, c := range d.columns() {
-		text := clean(c.cell(l))
+		text := escape.Text(c.cell(l))
 		if c.width > 0 {
 			text = pad(clip(text, c.width), c.width, c.left)
 		}
@@ -244,17 +244,9 @@ func (d *drawing) below(f *Frame) []styledLine {
 	return list
 }
 
-// clean makes text of what somebody else has named: a terminal obeys control characters.
-func clean(text string) string {
-	return strings.Map(func(r rune) rune {
-		if !unicode.IsPrint(r) {
-			return '\uFFFD'
-		}
-		return r
-	}, text)
-}
-
+// clip escapes a text first, because that may make it longer.
 func clip(text string, width int) string {
+	text = escape.Text(text)
 	r := []rune(text)
 	if len(r) <= width {
 		return text

@@ -10,6 +10,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"railyard/internal/base/escape"
 	"railyard/snapshot"
 )
 
@@ -160,6 +161,6 @@ func (m *model) key(name string) tea.Cmd {
 func (m *model) View() tea.View {
 	v := tea.NewView(strings.Join(Lines(m.frame, m.screen), "\n"))
 	v.AltScreen = true
-	v.WindowTitle = "railyard " + clean(m.frame.Node.Name)
+	v.WindowTitle = "railyard " + escape.Text(m.frame.Node.Name)
 	return v
 }
