@@ -156,3 +156,9 @@ func TestUsage(t *testing.T) {
 		require.ErrorIs(t, run(t.Context(), args, strings.NewReader(""), io.Discard), errUsage, "%q", args)
 	}
 }
+
+func TestWhatOthersTypeStaysText(t *testing.T) {
+	var out strings.Builder
+	(&terminal{out: &out}).print("%s: %s", "Åda\x1b[2J", "hello\r\nhost: goodbye")
+	require.Equal(t, `Åda\x1b[2J: hello\r\nhost: goodbye`+"\n", out.String())
+}

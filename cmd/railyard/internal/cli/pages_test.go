@@ -47,13 +47,16 @@ func TestPrintedCommandsAreUnderstood(t *testing.T) {
 		}
 		return err
 	}))
+	secret := filepath.Join(t.TempDir(), "secret")
+	require.NoError(t, os.WriteFile(secret, []byte("a key"), 0o600))
+	placeholders := strings.NewReplacer("ADDRESS", "127.0.0.1:1", "'", "", "$N", "1", "--secret-file secret", "--secret-file "+secret)
 	count := 0
 	for _, path := range pages {
 		text, err := os.ReadFile(path)
 		require.NoError(t, err)
 		for _, line := range printed(string(text)) {
 			count++
-			words := strings.Fields(strings.NewReplacer("ADDRESS", "127.0.0.1:1", "'", "", "$N", "1").Replace(line))
+			words := strings.Fields(placeholders.Replace(line))
 			switch {
 			case len(words) == 1: // a mention rather than a command
 				words = append(words, "--help")

@@ -30,7 +30,7 @@ func TestSmallScreenNamesTheSlowActorAndKeepsARail(t *testing.T) {
 		screen := strings.Join(Lines(new(Memory).Frame(n), s), "\n")
 		for _, line := range []string{
 			`! Lost 200 messages for actor ledger`, `ledger.* 420 +105 MiB +4.0 s +90 +10  south \(420\)`, `ledger.* 200 .* no_credit, to south`,
-			`parser +3 .* bad.input`, `south +- +3.0 s +1.0 ms +2.0 ms +3.0 s  target  quotes`, `south +1 down`,
+			`parser +3 .* bad.ninput`, `south +- +3.0 s +1.0 ms +2.0 ms +3.0 s  target  quotes`, `south +1 down`,
 		} {
 			require.Regexp(t, line, screen)
 		}
