@@ -76,10 +76,10 @@ func TestStreamsEndAsTCPConnectionsDo(t *testing.T) {
 		"half closed":                           {answer: "yes", halfClose: true, staysOpen: true, clean: true},
 		"half closed unread":                    {unread: true, halfClose: true, staysOpen: true, clean: true},
 		"half closed, and then closed unread":   {unread: true, halfClose: true, clean: true},
-		"exit without an answer":                {exits: true, clean: true},
-		"exit amid the answer":                  {exits: true, answer: "y", clean: true},
+		"exit without an answer":                {exits: true, unlikeTCP: true},
+		"exit amid the answer":                  {exits: true, answer: "y", unlikeTCP: true},
 		"exit with the request unread":          {exits: true, unread: true},
-		"exit amid an answer, with more unread": {exits: true, unread: true, answer: "y", clean: true, unlikeTCP: true},
+		"exit amid an answer, with more unread": {exits: true, unread: true, answer: "y"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")

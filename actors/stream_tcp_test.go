@@ -15,6 +15,8 @@ import (
 	"railyard/actors/internal/stream"
 	"railyard/rail"
 	"railyard/rail/railtest"
+
+	"railyard/rma"
 )
 
 // These tests hold streams to what programs expect of a TCP connection.
@@ -115,7 +117,7 @@ func testWrittenBytesSurviveEveryWayOfClosing(t *testing.T) {
 	closeWrite := func(c net.Conn, _ testNode) error { return c.(interface{ CloseWrite() error }).CloseWrite() }
 	closeAll := func(c net.Conn, _ testNode) error { return c.Close() }
 	shutdown := func(_ net.Conn, n testNode) error { return n.Shutdown(testContext(t)) }
-	for _, steps := range [][]func(net.Conn, testNode) error{{closeAll}, {closeWrite, closeWrite, closeAll}, {closeWrite, shutdown}, {shutdown}} {
+	for i, steps := range [][]func(net.Conn, testNode) error{{closeAll}, {closeWrite, closeWrite, closeAll}, {closeWrite, shutdown}, {shutdown}} {
 		a := node(t)
 		near, far := openStream(t, a, node(t))
 		transfer(t, near, far, 3*DefaultStreamWindow)
@@ -125,7 +127,11 @@ func testWrittenBytesSurviveEveryWayOfClosing(t *testing.T) {
 			require.NoError(t, step(near, a))
 		}
 		got, err := io.ReadAll(far)
-		require.NoError(t, err)
+		if neverClosed := i == 3; neverClosed {
+			require.ErrorIs(t, err, rma.ErrEndpointDown)
+		} else {
+			require.NoError(t, err)
+		}
 		require.Equal(t, n, len(got))
 		settled(t, "writes are refused", func() bool { _, err = far.Write([]byte{1}); return err != nil })
 		require.NotErrorIs(t, err, ErrStreamProtocol)

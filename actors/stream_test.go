@@ -277,8 +277,9 @@ func TestStreamEnds(t *testing.T) {
 		end         func(t *testing.T, near net.Conn, a testNode)
 		read, write error
 	}{
-		"close":    {func(t *testing.T, near net.Conn, _ testNode) { require.NoError(t, near.Close()) }, io.EOF, ErrStreamClosed},
-		"shutdown": {func(t *testing.T, _ net.Conn, a testNode) { require.NoError(t, a.Shutdown(testContext(t))) }, io.EOF, ErrStreamClosed},
+		"close": {func(t *testing.T, near net.Conn, _ testNode) { require.NoError(t, near.Close()) }, io.EOF, ErrStreamClosed},
+		"shutdown": {func(t *testing.T, _ net.Conn, a testNode) { require.NoError(t, a.Shutdown(testContext(t))) },
+			rma.ErrEndpointDown, ErrStreamClosed},
 	} {
 		runVirtually(t, name, func(t *testing.T) {
 			a, b := node(t), node(t)

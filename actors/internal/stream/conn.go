@@ -173,7 +173,7 @@ func (s *stream) close(by closer) error {
 	if !live {
 		return nil
 	}
-	if !finSent && !unserved {
+	if !finSent && !unserved && by != byShutdown { // otherwise the reader gets the end of the session, after all data
 		s.tell(fin)
 	}
 	s.tell(&frame{kind: frameClosed})
