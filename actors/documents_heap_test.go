@@ -51,7 +51,7 @@ func TestDocumentsThatWaitForADecoderStayWithinMaxMemory(t *testing.T) {
 		most := 0
 		for range 4 {
 			time.Sleep(3 * time.Second)
-			most = max(most, heapInUse()-before)
+			most = max(most, heapInUse()-before-int(accepted.Load())*size) // the senders keep their copies until those are decoded
 		}
 		t.Logf("%d documents were accepted, and the heap has grown by %d MiB", accepted.Load(), most>>20)
 		require.Greater(t, most, maxMemory/4, "the documents have arrived")

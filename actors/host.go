@@ -1,6 +1,7 @@
 package actors
 
 import (
+	"bytes"
 	"time"
 
 	"github.com/asynkron/protoactor-go/extensions"
@@ -121,9 +122,7 @@ func (h host) Marshal(pid rma.PID, message any) (*endpoint.Outgoing, error) {
 	if err := target.prepare(o, l); err != nil {
 		return nil, err
 	}
-	if n.memory.Contains(o.Payload) { // the put keeps it, however small it is
-		o.Payload = append([]byte(nil), o.Payload...)
-	}
+	o.Payload = bytes.Clone(o.Payload) // the put keeps it, however small it is
 	o.Receipt = n.requests.receiptFor(l, target)
 	return &o.Outgoing, nil
 }

@@ -30,8 +30,8 @@ var (
 // Free unmaps memory from Alloc. buf must start where the allocation starts and have its capacity. Nobody may touch it afterwards.
 //
 // It returns ErrInUse, and frees nothing, while any part is registered or belongs to a put or get that has not completed, even one
-// that was requested by message and is still queued. Remote messages and notifications hold copies of such memory, so they do not keep
-// it in use. A message to a local actor is not copied, and Free does not know of it. Other errors: ErrNotAllocated.
+// that was requested by message and is still queued. Messages hold copies of such memory, so they do not keep it in use. The exception
+// is protoactor's own Send to a local actor, of which Free does not know. Other errors: ErrNotAllocated.
 func (n *Node) Free(buf []byte) error {
 	if err := n.memory.Free(buf[:cap(buf)], n.inUse); err != nil {
 		return fmt.Errorf("free %d bytes: %w", cap(buf), err)

@@ -304,8 +304,8 @@ func (p *process) writeSmall(o *outgoing, t *sentType, m proto.Message) (err err
 	return err
 }
 
-// writeWith is write by another serializer. A large payload is sent from where the serializer has it, unless that is memory from
-// Alloc: Free may unmap it while the message is queued, or is referred to by a dead letter.
+// writeWith is write by another serializer. Its result may be the sender's memory, and a large payload outlives the send, so that is copied
+// unless JSON has just made it. The endpoint copies a small one.
 func (p *process) writeWith(o *outgoing, s codec.Serializer, message any) error {
 	name, payload, err := p.peer.node.codec.Encode(s, message)
 	if err != nil {
@@ -314,7 +314,7 @@ func (p *process) writeWith(o *outgoing, s codec.Serializer, message any) error 
 	if len(payload) > maxMaxMessage {
 		return tooLarge(message, len(payload))
 	}
-	if len(payload) > wire.MaxInline && p.peer.node.memory.Contains(payload) {
+	if len(payload) > wire.MaxInline && s.Name() != SerializerJSON {
 		payload, o.Lent = append(p.peer.route.Buffer(len(payload))[:0], payload...), true
 	}
 	o.Payload, o.Type = payload, p.peer.typeName(name)

@@ -51,7 +51,7 @@ func (n *Node) transferLocally(ctx context.Context, t *refOp) error {
 	return nil
 }
 
-// notifiedLocally returns the actor that a local operation has to notify, or nil.
+// notifiedLocally returns the actor that a local operation has to notify, or nil. It replaces the notification with a copy.
 func (n *Node) notifiedLocally(kind rma.OpKind, options *rma.Options) (*actor.PID, error) {
 	switch pid := options.NotifyPID; {
 	case pid == nil || kind != rma.PutOp:
@@ -62,7 +62,11 @@ func (n *Node) notifiedLocally(kind rma.OpKind, options *rma.Options) (*actor.PI
 		return nil, fmt.Errorf("%w, but at %s", endpoint.ErrWrongNode, pid.GetAddress())
 	case actor.UnwrapEnvelopeMessage(options.NotifyMessage) == nil:
 		return nil, fmt.Errorf("notify: %w", ErrNilMessage)
-	default:
-		return n.system.NewLocalPID(n.names.local(pid.GetId())), nil
 	}
+	message, err := n.codec.Copy(options.NotifyMessage)
+	if err != nil {
+		return nil, fmt.Errorf("notify: %w", err)
+	}
+	options.NotifyMessage = message
+	return n.system.NewLocalPID(n.names.local(options.NotifyPID.GetId())), nil
 }

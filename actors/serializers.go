@@ -17,7 +17,7 @@ type Serializer interface {
 	Name() string
 	// TypeName returns the name to pass to Decode, or "" if the message's type is not supported.
 	TypeName(message any) string
-	// Encode returns the encoded message. The result must not be modified afterwards.
+	// Encode returns the encoded message. The result may be memory of the message: the node copies it before the send returns.
 	Encode(message any) ([]byte, error)
 	// Decode reconstructs a message. It may retain payload.
 	Decode(typeName string, payload []byte) (any, error)
@@ -27,7 +27,7 @@ type Serializer interface {
 const (
 	// SerializerProtobuf is the default for protobuf messages.
 	SerializerProtobuf = codec.SerializerProtobuf
-	// SerializerRaw sends a []byte or an rma.Ref as it is. Large slices are not copied, so do not modify one after sending it.
+	// SerializerRaw sends a []byte or an rma.Ref as it is.
 	SerializerRaw = codec.SerializerRaw
 	// SerializerJSON encodes protobuf messages, the types in [Config.JSONTypes], and protoactor's *remote.JsonMessage (JSONMessage
 	// in later versions). The receiver refuses a type that it does not know, with [ErrUnknownType].

@@ -131,17 +131,17 @@ func genericJSON(t *testing.T, typeName, text string) any {
 	return message
 }
 
-// Raw bytes that are too large for a batch are neither copied when they are sent nor when they come.
-func TestRawBytesAreNotCopied(t *testing.T) { virtually(t, testRawBytesAreNotCopied) }
+// Raw bytes that are too large for a batch are copied when they are sent, but not when they arrive.
+func TestRawBytesAreCopiedOnce(t *testing.T) { virtually(t, testRawBytesAreCopiedOnce) }
 
-func testRawBytesAreNotCopied(t *testing.T) {
+func testRawBytesAreCopiedOnce(t *testing.T) {
 	a, b := node(t), node(t)
 	p := a.peer(b.Address()).process("x")
 	large := make([]byte, wire.MaxInline+1)
 	o := takeOutgoing()
 	require.NoError(t, p.prepare(o, letterOf(large)))
-	require.True(t, unsafe.SliceData(large) == unsafe.SliceData(o.Payload), "the sender has copied")
-	message, err := b.codec.Decode(o.Type.S, o.Payload, true)
+	require.False(t, unsafe.SliceData(large) == unsafe.SliceData(o.Payload), "the sender has not copied")
+	message, err := b.codec.Decode(o.Type.S, large, true)
 	o.free()
 	require.NoError(t, err)
 	require.True(t, unsafe.SliceData(large) == unsafe.SliceData(message.([]byte)), "the receiver has copied")

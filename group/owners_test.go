@@ -59,11 +59,8 @@ func TestAFullStoreNamesTheCrashedOwnerThatHoldsIt(t *testing.T) {
 	})
 }
 
-func TestAWorkerWarnsOfABroadcastsUnregisteredType(t *testing.T) {
-	withOwners(t, func(t *testing.T, c *actorstest.Cluster, logs *observer.ObservedLogs) {
-		broadcast := newOwner(t, c, 1)
-		require.NoError(t, broadcast(unlisted{1}))
-		require.NoError(t, broadcast(unlisted{2}))
-		require.Equal(t, 1, logs.FilterMessageSnippet("Config.JSONTypes").Len())
+func TestAWorkerRefusesABroadcastsUnregisteredType(t *testing.T) {
+	withOwners(t, func(t *testing.T, c *actorstest.Cluster, _ *observer.ObservedLogs) {
+		require.ErrorContains(t, newOwner(t, c, 1)(unlisted{1}), actors.ErrUnknownType.Error())
 	})
 }

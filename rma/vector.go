@@ -55,6 +55,9 @@ func SortPieces(kind OpKind, key Key, pieces []Piece) ([]Piece, error) {
 	}
 	order := make([]uint64, 0, len(pieces))
 	for i, p := range pieces {
+		if err := mem.CheckLive(p.Data); err != nil {
+			return nil, err
+		}
 		if p.Offset > key.length || uint64(len(p.Data)) > key.length-p.Offset {
 			return nil, boundsError(pieces, i, key)
 		}

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
+	"railyard/internal/base/mem"
 	"railyard/internal/protoactor/remoting"
 	"railyard/rma"
 )
@@ -57,7 +58,7 @@ func (rawBytes) Encode(message any) ([]byte, error) {
 	if ref, ok := message.(rma.Ref); ok {
 		return ref, nil
 	}
-	return message.([]byte), nil
+	return message.([]byte), mem.CheckLive(message.([]byte))
 }
 
 func (rawBytes) Decode(typeName string, payload []byte) (any, error) {

@@ -26,7 +26,7 @@ var (
 	ErrInUse        = errors.New("memory is in use (revoke its regions and wait for its operations first)")
 	ErrNotAllocated = errors.New("not a live allocation of this node")
 	ErrClosed       = errors.New("buffer pool is closed")
-	ErrReleased     = errors.New("buffer was released")
+	ErrReleased     = mem.ErrReleased
 )
 
 // Arena is the node's memory outside the Go heap.
@@ -43,14 +43,6 @@ func (a *Arena) find(b []byte) (i int, found bool) {
 	start := mem.Of(b).Start
 	i = sort.Search(len(a.live), func(i int) bool { return mem.Of(a.live[i].pages).Start <= start })
 	return i, i < len(a.live) && start < mem.Of(a.live[i].pages).End
-}
-
-// Contains reports whether b is memory from Alloc or a Pool.
-func (a *Arena) Contains(b []byte) bool {
-	a.mu.RLock()
-	defer a.mu.RUnlock()
-	_, found := a.find(b)
-	return found
 }
 
 // Len returns the number of mappings.

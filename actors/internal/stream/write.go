@@ -6,6 +6,7 @@ import (
 	"os"
 	"time"
 
+	"railyard/internal/base/mem"
 	"railyard/rma"
 )
 
@@ -71,7 +72,7 @@ func (s *stream) write(b []byte) (n int, err error) {
 	if len(b) == 0 {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		return 0, s.writeError()
+		return 0, cmp.Or(mem.CheckLive(b), s.writeError())
 	}
 	for n < len(b) {
 		size, err := s.writePiece(b[n:], len(b) < bulkFrom)

@@ -1,0 +1,70 @@
+package actors_test
+
+import (
+	"io"
+	"math/big"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/asynkron/protoactor-go/actor"
+	"github.com/asynkron/protoactor-go/router"
+	"github.com/stretchr/testify/require"
+
+	"railyard/actors"
+	"railyard/actors/actorstest"
+)
+
+type (
+	linked struct {
+		Next   *linked
+		Values map[string][]int
+		Sum    *big.Int
+		Any    any
+		Shared *guarded
+		Result *int `json:"-"`
+	}
+	guarded struct {
+		sync.Mutex
+		Count int
+	}
+)
+
+func TestLocalActorGetsACopyOfTheDataAndSharesTheRest(t *testing.T) {
+	onCluster(t, 1, func(c *actors.Config) { c.JSONTypes = map[string]any{"linked": &linked{}} }, func(t *testing.T, c *actorstest.Cluster) {
+		sent := &linked{Values: map[string][]int{"a": {1}}, Sum: big.NewInt(5), Any: io.EOF, Shared: new(guarded), Result: new(int)}
+		sent.Next = sent
+		got, err := actors.Ask[*linked](t.Context(), c.Node(0).Node, echoing(c.Node(0)), sent)
+		require.NoError(t, err)
+		sent.Values["a"][0] = 2
+		sent.Sum.SetInt64(6)
+		require.Equal(t, []int{1}, got.Values["a"])
+		require.EqualValues(t, 5, got.Sum.Int64())
+		require.Same(t, got, got.Next)
+		require.Same(t, io.EOF, got.Any)
+		require.Same(t, sent.Shared, got.Shared)
+		require.Same(t, sent.Result, got.Result)
+
+		unregistered := &struct{ Result []int }{}
+		reply, err := c.Node(0).Ask(t.Context(), echoing(c.Node(0)), unregistered)
+		require.NoError(t, err)
+		require.Same(t, unregistered, reply)
+	})
+}
+
+func TestCopyOfACallersPIDStillLeadsToItsCall(t *testing.T) {
+	onCluster(t, 1, nil, func(t *testing.T, c *actorstest.Cluster) {
+		n := c.Node(0)
+		worker := n.System.Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
+			if m, ok := c.Message().(*router.Routees); ok {
+				c.Send(m.GetPIDs()[0], marked)
+			}
+		}))
+		front := serving(n, func(c actor.Context, _ []byte) {
+			require.NoError(t, n.Send(t.Context(), worker, &router.Routees{PIDs: []*actor.PID{c.Sender()}}))
+		})
+		reply, err := n.Ask(within(t, time.Second), front, marked)
+		require.NoError(t, err)
+		require.Equal(t, marked, reply)
+	})
+}
