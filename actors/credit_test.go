@@ -2,6 +2,7 @@ package actors_test
 
 import (
 	"context"
+	"fmt"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -134,7 +135,8 @@ func TestFlushAndShutdownCoverOverflow(t *testing.T) {
 			var got atomic.Int64
 			wake := time.Now().Add(3 * time.Second)
 			late := serving(b, func(actor.Context, []byte) { time.Sleep(time.Until(wake)); got.Add(1) })
-			b.System.Root.Send(serving(a, stuck(t)), []byte{1})
+			jam := serving(a, stuck(t))
+			b.System.Root.Send(jam, []byte{1})
 			for range 200 {
 				a.System.Root.Send(late, make([]byte, 16<<10))
 			}
@@ -144,7 +146,7 @@ func TestFlushAndShutdownCoverOverflow(t *testing.T) {
 			if flush {
 				require.NoError(t, e.Flush(t.Context()))
 			} else {
-				require.NoError(t, a.Shutdown(t.Context()))
+				require.EqualError(t, a.Shutdown(t.Context()), fmt.Sprintf("messages from other nodes that were not handled: 1, at %q", jam.Id))
 			}
 			synctest.Wait()
 			require.EqualValues(t, 200, got.Load())

@@ -148,12 +148,9 @@ func TestShutdownWaitsOnlyForOpenRequestsAndWithinItsBound(t *testing.T) {
 		prepare            func(*testing.T, *actorstest.Cluster)
 		limit, least, most time.Duration
 	}{
-		"idle":        {func(*testing.T, *actorstest.Cluster) {}, time.Hour, 0, prompt},
-		"silent peer": {func(_ *testing.T, c *actorstest.Cluster) { c.Partition(0) }, time.Hour, 0, 600 * time.Millisecond},
-		"timed out":   {func(_ *testing.T, c *actorstest.Cluster) { request(c, silent, time.Millisecond) }, time.Hour, 0, prompt},
-		"no sender": {func(t *testing.T, c *actorstest.Cluster) {
-			c.Node(0).System.Root.Send(serving(c.Node(1), stuck(t)), []byte{1})
-		}, time.Hour, 0, prompt},
+		"idle":           {func(*testing.T, *actorstest.Cluster) {}, time.Hour, 0, prompt},
+		"silent peer":    {func(_ *testing.T, c *actorstest.Cluster) { c.Partition(0) }, time.Hour, 0, 600 * time.Millisecond},
+		"timed out":      {func(_ *testing.T, c *actorstest.Cluster) { request(c, silent, time.Millisecond) }, time.Hour, 0, prompt},
 		"stuck actor":    {func(t *testing.T, c *actorstest.Cluster) { request(c, stuck(t), time.Hour) }, time.Hour, wait, wait + prompt},
 		"never answered": {func(_ *testing.T, c *actorstest.Cluster) { request(c, silent, time.Hour) }, time.Hour, wait, wait + prompt},
 		"short context":  {func(t *testing.T, c *actorstest.Cluster) { request(c, stuck(t), time.Hour) }, wait, wait / 2, wait/2 + prompt},

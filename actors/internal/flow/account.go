@@ -17,14 +17,15 @@ import (
 // Owner: Table.inflows until the endpoint ends, and then the charges that remain. All methods may be called from any goroutine.
 type inflow struct {
 	link    atomic.Pointer[link] // nil once the endpoint has ended, so that a stuck actor's messages do not keep it in memory
-	address string
-	member  *inbound.Peer // nil if the endpoint is not in the budget
-	step    uint64        // see hostapi.Endpoint.ReportStep
-	arrived atomic.Uint64 // bytes of the window, in total
-	held    atomic.Int64  // bytes of the window
-	memory  atomic.Int64  // bytes of the heap, plus endedFlag once the endpoint has ended
-	pool    *atomic.Int64 // also counts memory from then on
-	marks   atomic.Int64  // credit marks
+	address *string              // not within the inflow, since local.Origins may outlive that
+	member  *inbound.Peer        // nil if the endpoint is not in the budget
+	step    uint64               // see hostapi.Endpoint.ReportStep
+	arrived atomic.Uint64        // bytes of the window, in total
+	grown   atomic.Uint64        // what decoding has added to those
+	held    atomic.Int64         // bytes of the window
+	memory  atomic.Int64         // bytes of the heap, plus endedFlag once the endpoint has ended
+	pool    *atomic.Int64        // also counts memory from then on
+	marks   atomic.Int64         // credit marks
 	// queries counts the marks that are queries. queried is set if one has arrived since the last reportBlocked.
 	queries atomic.Int64
 	queried atomic.Bool
@@ -46,7 +47,7 @@ const endedFlag = 1 << 62
 
 func newInflow(from *endpoint.Endpoint) *inflow {
 	peer := hostapi.Of(from)
-	in := &inflow{address: from.Address(), step: peer.ReportStep()}
+	in := &inflow{address: new(from.Address()), step: peer.ReportStep()}
 	in.link.Store(&link{from, peer})
 	in.unnamed.in = in
 	return in

@@ -10,11 +10,13 @@ import (
 )
 
 // Admit charges the messages to their target's inlet. The caller posts them to a prompt recipient; for any other, the relay has them.
-func (t *Table) Admit(from *endpoint.Endpoint, of []*session.Delivery, messages []any) (*Inlet, *Recipient) {
+// decoded has the memory that each takes, as far as that is known.
+func (t *Table) Admit(from *endpoint.Endpoint, of []*session.Delivery, messages []any, decoded []uint64) (*Inlet, *Recipient) {
 	target := of[0].Target
 	a := t.account(from, target)
 	l := t.lockInlet(a, target.S)
-	to, due := l.to, l.take(a, of)
+	to, due := l.to, l.take(a, of, decoded)
+	to.origins.Add(a.in.address, messages, t.node.IsFuture)
 	var done refunds
 	if !to.prompt {
 		for i, d := range of {
@@ -22,6 +24,7 @@ func (t *Table) Admit(from *endpoint.Endpoint, of []*session.Delivery, messages 
 		}
 	} else if due {
 		done = l.recent.settle(l.pending(), make(refunds, 0, 2))
+		l.trimOrigins()
 	}
 	l.mu.Unlock()
 	done.pay()

@@ -1,43 +1,13 @@
 package flow
 
 import (
-	"math"
-	"runtime/metrics"
-	"slices"
-
 	"railyard/endpoint/session"
+	"railyard/internal/base/mem"
 	"railyard/wire"
 )
 
 // messageMemory approximates what a queued message takes of the heap beyond its cost in the window: envelope, sender and mailbox slot.
 const messageMemory = 192
-
-// Go's allocator rounds a small object up to its size class, and a larger one to whole pages.
-const (
-	maxSmall  = 32 << 10
-	classStep = 32
-	pageSize  = 8 << 10
-)
-
-// classSizes holds what the allocator takes for an object of classStep times the index.
-var classSizes = func() (sizes [maxSmall/classStep + 1]uint16) {
-	sample := []metrics.Sample{{Name: "/gc/heap/allocs-by-size:bytes"}}
-	metrics.Read(sample)
-	starts := sample[0].Value.Float64Histogram().Buckets // each is one more than a size class, and the last is infinite
-	for i := range sizes {
-		class, _ := slices.BinarySearch(starts, float64(i*classStep+1))
-		sizes[i] = uint16(math.Min(starts[class]-1, maxSmall))
-	}
-	return sizes
-}()
-
-// allocated returns what the allocator takes for n bytes.
-func allocated(n int) uint64 {
-	if n > maxSmall {
-		return uint64(n+pageSize-1) / pageSize * pageSize
-	}
-	return uint64(classSizes[(n+classStep-1)/classStep])
-}
 
 // heapSize estimates the memory of a delivered message. A large one may keep its whole buffer, which can be a reused one of twice the size.
 func heapSize(d *session.Delivery) uint64 {
@@ -45,5 +15,13 @@ func heapSize(d *session.Delivery) uint64 {
 	if payload > wire.MaxInline && !d.Spent {
 		payload = cap(d.Payload)
 	}
-	return allocated(payload) + uint64(len(d.Headers)) + session.MessageOverhead + messageMemory
+	return mem.Allocated(payload) + uint64(len(d.Headers)) + session.MessageOverhead + messageMemory
+}
+
+// messageStruct is the part of messageMemory that allows for the struct of a small message.
+const messageStruct = 96
+
+// growthOf returns what a message that takes decoded bytes has beyond heapSize.
+func growthOf(d *session.Delivery, decoded uint64) uint64 {
+	return decoded - min(decoded, mem.Allocated(len(d.Payload))+messageStruct)
 }

@@ -159,6 +159,9 @@ func (b *Inbox) work() (idle bool) {
 		default:
 			message = b.taken[b.next]
 			b.taken[b.next] = nil
+			if b.next == len(b.taken)-1 && b.next > 0 { // a handler that calls Shutdown is likely to be the last
+				b.tell()
+			}
 			b.next++
 			b.invoker.InvokeUserMessage(message)
 			if b.next >= b.tellAt || b.queried.Load() {

@@ -54,17 +54,19 @@ func (l *Inlet) lock() bool {
 }
 
 // take charges messages to the inlet, and reports whether it is time to settle. posted must follow. Called with the lock held.
-func (l *Inlet) take(a *account, run []*session.Delivery) (due bool) {
+func (l *Inlet) take(a *account, run []*session.Delivery, decoded []uint64) (due bool) {
 	// An actor's hooks and queues appear with use, so the footprint is renewed whenever the count of messages doubles.
 	if n := uint64(l.taken); n > 1 && bits.Len64(n) != bits.Len64(n+uint64(len(run))) {
 		l.footprint = footprintOf(l.to)
 	}
 	var total charge
 	c := charge{account: a, count: 1}
-	for _, d := range run {
+	grown := uint64(0)
+	for i, d := range run {
 		c.bytes = d.Cost
 		c.size = uint64(len(d.Payload) + len(d.Headers) + session.MessageOverhead)
-		c.memory = heapSize(d)
+		growth := growthOf(d, decoded[i])
+		c.memory, grown = heapSize(d)+growth, grown+growth
 		due = l.recent.push(&c) || due
 		total.size, total.memory = total.size+c.size, total.memory+c.memory
 		d.Cost = 0
@@ -76,6 +78,9 @@ func (l *Inlet) take(a *account, run []*session.Delivery) (due bool) {
 			l.lastNotification = l.taken
 			l.table.noteNotification()
 		}
+	}
+	if grown > 0 {
+		a.in.grown.Add(grown)
 	}
 	a.in.arrived.Add(total.size)
 	a.in.add(int64(total.size), int64(total.memory))
@@ -151,6 +156,7 @@ func (l *Inlet) processed() int64 { return l.taken - int64(min(l.charged().count
 func (l *Inlet) poll(done refunds) (_ refunds, busy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	defer l.trimOrigins()
 	if g := l.lagging; g != nil {
 		done = l.answerQueries(l.settleRouter(done))
 		l.listed = len(l.recent.all())+len(g.all()) > 0 || l.queries != nil
@@ -175,6 +181,22 @@ func (l *Inlet) poll(done refunds) (_ refunds, busy bool) {
 	return done, l.listed
 }
 
+// trimOrigins forgets the senders of the messages that have been settled. A stopped actor's are settled before it has reported them, and
+// so stay. Called with the lock held.
+func (l *Inlet) trimOrigins() {
+	if l.to != nil && (l.to.actor == nil || !l.to.gone()) {
+		l.to.origins.Keep(l.chargedCount())
+	}
+}
+
+// chargedCount is charged for the count alone, which is needed often.
+func (l *Inlet) chargedCount() int {
+	if l.lagging != nil {
+		return l.recent.count + l.lagging.count
+	}
+	return l.recent.count
+}
+
 // retire releases the process if the inlet is empty, and the process is gone or has had no messages for a while. It reports whether the
 // Inlet takes no more messages.
 func (l *Inlet) retire(age int) bool {
@@ -186,6 +208,9 @@ func (l *Inlet) retire(age int) bool {
 	}
 	if l.listed || l.relay != nil && l.relay.queue.Busy() || l.unused < unusedSweeps && !l.to.gone() {
 		return false
+	}
+	if !l.to.gone() {
+		l.to.origins.Clear()
 	}
 	l.to, l.relay, l.lagging, l.recent, l.inline[0] = nil, nil, nil, charges{}, charge{}
 	return true

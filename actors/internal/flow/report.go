@@ -56,7 +56,7 @@ func (t *Table) Report() Report {
 		t.governor.sample()
 		r.Paused, r.Promised, r.Waiting = b.Paused(), b.Promised(), b.Waiting()
 		for in, actors := range busy {
-			h := Held{Address: in.address, Bytes: load(&in.held), Memory: in.memoryHeld(), Actors: actors}
+			h := Held{Address: *in.address, Bytes: load(&in.held), Memory: in.memoryHeld(), Actors: actors}
 			if l := in.link.Load(); l != nil && in.member != nil {
 				h.From, h.Window, h.Fixed = l.from, in.member.Size(), in.member.Fixed()
 			}
@@ -101,7 +101,7 @@ func (l *Inlet) bySession() map[*inflow]snapshot.Sender {
 			skip := min(processed, c.count)
 			processed, c.count = processed-skip, c.count-skip
 			if in := c.account.in; c.count > 0 {
-				parts[in] = snapshot.Sender{Peer: in.address, Messages: parts[in].Messages + c.count, Bytes: parts[in].Bytes + c.memory}
+				parts[in] = snapshot.Sender{Peer: *in.address, Messages: parts[in].Messages + c.count, Bytes: parts[in].Bytes + c.memory}
 			}
 		}
 	}

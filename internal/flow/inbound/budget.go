@@ -133,6 +133,7 @@ func (b *Budget) count(now time.Duration, u Usage) {
 	}
 	b.held, b.promised, b.overdue, b.senders = u.Departed, 0, 0, 0
 	for _, p := range b.peers {
+		p.sampleGrowth()
 		if newPeriod {
 			p.arrivedBefore = [2]uint64{p.arrivedBefore[1], p.Arrived}
 		}

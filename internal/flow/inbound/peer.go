@@ -24,6 +24,8 @@ type Peer struct {
 	// Held is the cost of the peer's messages that have arrived and are not processed, and Memory what they take of the heap. Arrived is
 	// the cost of all its messages so far. The owner sets them before each Plan.
 	Held, Memory, Arrived uint64
+	// Grown is the memory that decoding has added to all its messages so far. The owner sets it likewise.
+	Grown uint64
 	// Silent means that no rail hears the peer. The owner need only set it for those that Budget.Watched lists.
 	Silent bool
 	// RoundTrip is that of the unloaded path, or 0 if it is not known.
@@ -40,6 +42,10 @@ type Peer struct {
 	informed bool // it knows the current pauses, and is sent every change
 	demand   outbound.Demand
 	claim    uint64 // the value of Budget.served at which its claim is due; 0: it has none
+
+	// growth is what decoding has added to each byte of its latest messages, up to sampled.
+	growth  float64
+	sampled struct{ arrived, grown uint64 }
 
 	arrivedBefore [2]uint64     // Arrived at the start of the previous period and of this one
 	growingUntil  time.Duration // until then it counts as using its credit, which would otherwise be taken back too early
@@ -66,11 +72,21 @@ func (p *Peer) Open(resizable bool) {
 // settled reports whether the peer may be resized: it has confirmed the last Resize.
 func (p *Peer) settled() bool { return p.state == open && p.demand.Resizes == p.resizes }
 
-// inflation returns the memory that the peer's messages take for each byte of their cost: four for the smallest. A few such messages say
-// little about the next ones.
+// telling is how many bytes of messages say something about the next ones.
+const telling = 16 << 10
+
+// inflation returns the memory that the peer's messages take for each byte of their cost: four for the smallest, and more for those that
+// grow when they are decoded. That counts even if none is held now, since a whole window of them can arrive before the next plan.
 func (p *Peer) inflation() float64 {
-	const prior = 16 << 10
-	return max(float64(p.Memory+prior)/float64(p.Held+prior), 1)
+	return max(float64(p.Memory+telling)/float64(p.Held+telling), 1+p.growth)
+}
+
+// sampleGrowth precedes each plan.
+func (p *Peer) sampleGrowth() {
+	if arrived := p.Arrived - p.sampled.arrived; arrived >= telling {
+		p.growth = float64(p.Grown-p.sampled.grown) / float64(arrived)
+		p.sampled.arrived, p.sampled.grown = p.Arrived, p.Grown
+	}
 }
 
 // creditIn returns the memory that the unused part of a window of that size may come to take.

@@ -8,6 +8,8 @@ type Recorder interface {
 	Panicked(system *actor.ActorSystem, id string, value any)
 	// Shed is called when the actor refuses a request.
 	Shed(system *actor.ActorSystem, id string)
+	// Left is called for each one-way message of a peer that the actor has left in its mailbox when it stopped.
+	Left(system *actor.ActorSystem, id, peer string)
 }
 
 // Incidents is set by package actors when it is initialized.
@@ -17,3 +19,4 @@ type unrecorded struct{}
 
 func (unrecorded) Panicked(*actor.ActorSystem, string, any) {}
 func (unrecorded) Shed(*actor.ActorSystem, string)          {}
+func (unrecorded) Left(*actor.ActorSystem, string, string)  {}

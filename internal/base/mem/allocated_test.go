@@ -1,4 +1,4 @@
-package flow
+package mem
 
 import (
 	"slices"
@@ -10,6 +10,6 @@ import (
 // A slice that has grown has the capacity that the allocator took for it.
 func TestAllocatedCoversWhatTheAllocatorTakes(t *testing.T) {
 	for n := 1; n < 200<<10; n += 1 + n/100 {
-		require.InDelta(t, uint64(cap(slices.Grow([]byte(nil), n))+classStep/2), allocated(n), classStep/2, "%d bytes", n)
+		require.InDelta(t, uint64(cap(slices.Grow([]byte(nil), n))+classStep/2), Allocated(n), classStep/2, "%d bytes", n)
 	}
 }
