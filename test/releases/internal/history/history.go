@@ -46,6 +46,8 @@ type Message struct {
 	Posted time.Duration
 	// Its actor worked on it from Started to Done.
 	Started, Done time.Duration
+	// EOF is when the reader of a stream got io.EOF after it, or within it.
+	EOF time.Duration
 	// Receptions counts how often an actor got it. Damaged is set if its bytes had changed.
 	Receptions int
 	Damaged    bool
@@ -85,6 +87,8 @@ type Node struct {
 	// Error is Shutdown's, or "". Expired is set if it matches context.DeadlineExceeded.
 	Error   string
 	Expired bool
+	// Lost is how many messages it had counted as lost when Shutdown returned.
+	Lost int
 	// Terminated is when the watch of program.Node.Watches ended.
 	Terminated time.Duration
 	// Warnings are the messages that its processes have logged as warnings or errors.

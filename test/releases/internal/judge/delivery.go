@@ -52,7 +52,7 @@ func (r *run) checkOutcome(m *history.Message) {
 	case r.settled(m) == never && m.Op == program.Reply && r.h.Nodes[m.To].Leaving != 0: // its caller has gone
 	case r.settled(m) == never:
 		r.report(Vanishes, "%v has neither arrived nor failed by %v", m, r.h.End)
-	case m.Arrived != 0 && m.Started == 0 && m.Failed == 0 && m.Op != program.Reply && r.h.Nodes[m.To].Leaving == 0:
+	case m.Arrived != 0 && m.Started == 0 && m.Failed == 0 && m.Op != program.Reply && r.h.Nodes[m.To].Leaving == 0: // see checkMailboxes
 		r.report(Vanishes, "%v has arrived, but not reached its actor by %v", m, r.h.End)
 	}
 }

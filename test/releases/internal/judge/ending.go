@@ -70,7 +70,7 @@ func (r *run) checkOpenCalls(node int) {
 // checkResult checks that Shutdown returns nil only if the earlier messages have arrived, and an error only if something went wrong.
 func (r *run) checkResult(node int) {
 	n, limit := r.h.Nodes[node], r.Nodes[node].Limit
-	trouble := limit != 0 && n.Gone+instant >= n.Leaving+limit
+	trouble := r.checkMailboxes(node) || limit != 0 && n.Gone+instant >= n.Leaving+limit
 	for _, m := range r.bySender[node] {
 		trouble = trouble || m.Failed != 0
 		if !r.owed(m) || m.Op == program.Reply && r.all[m.Call].Failed != 0 {
@@ -145,6 +145,11 @@ func (r *run) shutdownWork(node int) (finished time.Duration, events []time.Dura
 			explained = slices.Concat(explained, r.outages(pairOf(m)), r.creditWaits(m.To))
 		}
 		finished, events = max(finished, at), append(events, at)
+	}
+	for _, m := range r.confirmed(node) {
+		if m.Done <= n.Gone {
+			finished = max(finished, m.Done)
+		}
 	}
 	for _, m := range r.all {
 		if m.To == node && m.Call != history.None && m.Arrived != 0 && m.Arrived < n.Gone {

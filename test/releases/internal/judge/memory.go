@@ -65,6 +65,9 @@ func (r *run) checkSender(node int) {
 			if m.Accepted() && m.Returned < cmp.Or(r.h.Nodes[node].Leaving, never) && m.Actor != "" && m.Op != program.Stream {
 				largest = max(largest, m.Size)
 				held := span{m.Returned, r.released(m)}
+				if leaving := r.h.Nodes[peer].Leaving; leaving != 0 && m.Arrived != 0 { // its window may end before it is processed
+					held.to = min(held.to, max(leaving, m.Arrived))
+				}
 				if m.Failed != 0 { // its room is free just before its report
 					held.to -= instant
 				}
@@ -100,6 +103,9 @@ func (r *run) mayOverflow(p pair, actor string) bool {
 func (r *run) released(m *history.Message) time.Duration {
 	if m.Arrived != 0 {
 		return processed(r.h, m)
+	}
+	if m.Op == program.Reply && m.Failed != 0 { // its node keeps it, although a caller that has crashed no longer waits
+		return m.Failed
 	}
 	return r.settled(m)
 }

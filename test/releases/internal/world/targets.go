@@ -1,6 +1,7 @@
 package world
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -141,14 +142,21 @@ func (p *process) pause(d time.Duration) {
 // read takes the messages of a stream, each of which begins with its id.
 func (p *process) read(conn net.Conn, t *program.Target) {
 	buf := make([]byte, 32*program.KiB)
+	var m *history.Message
+	failed := func(err error) bool {
+		if errors.Is(err, io.EOF) && m != nil {
+			p.w.mark(m, &m.EOF, "is followed by io.EOF")
+		}
+		return err != nil
+	}
 	for {
-		if _, err := io.ReadFull(conn, buf[:4]); err != nil {
+		if _, err := io.ReadFull(conn, buf[:4]); failed(err) {
 			return
 		}
-		m := p.w.recordOf(buf)
+		m = p.w.recordOf(buf)
 		for left := m.Size - 4; left > 0; {
 			n, err := conn.Read(buf[:min(left, len(buf))])
-			if err != nil {
+			if failed(err) {
 				return
 			}
 			left -= n
