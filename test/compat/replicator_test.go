@@ -33,7 +33,7 @@ var fixtureContents = []string{"read -P 0xa1 0 8k", "read -P 0xb2 8k 8k", "read 
 	"read -P 0 32k 4k", "read -P 0xa1 36k 28160", "read -P 0xd4 65024 512"}
 
 func TestReplicatorOpensVersion1(t *testing.T) {
-	isolated(t, []*tree{current, last}, func() {
+	isolated(t, programs["replicator"], []*tree{current, last}, func() {
 		var now map[string]bool
 		require.True(t, t.Run("current", func(t *testing.T) { now = serveFixture(t, current, version1) }))
 		t.Run(last.name, func(t *testing.T) {
@@ -46,7 +46,7 @@ func TestReplicatorOpensVersion1(t *testing.T) {
 }
 
 func TestReplicatorOpensVersion2(t *testing.T) {
-	isolated(t, []*tree{current}, func() { serveFixture(t, current, version2) })
+	isolated(t, programs["replicator"], []*tree{current}, func() { serveFixture(t, current, version2) })
 }
 
 // The trial upgrades a volume under load, and then rolls it back.
