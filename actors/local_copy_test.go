@@ -63,6 +63,11 @@ func TestCopyOfACallersPIDStillLeadsToItsCall(t *testing.T) {
 		front := serving(n, func(c actor.Context, _ []byte) {
 			require.NoError(t, n.Send(t.Context(), worker, &router.Routees{PIDs: []*actor.PID{c.Sender()}}))
 		})
+		n.System.EventStream.Subscribe(func(event any) {
+			if dead, ok := event.(*actor.DeadLetterEvent); ok {
+				t.Errorf("a dead letter for %v", dead.PID)
+			}
+		})
 		reply, err := n.Ask(within(t, time.Second), front, marked)
 		require.NoError(t, err)
 		require.Equal(t, marked, reply)

@@ -69,7 +69,7 @@ func hasEmbedded(t reflect.Type) bool {
 	return false
 }
 
-// sharePIDs puts the original's PIDs into its clone. That of a call's sender is in no registry, so only the original leads to the call.
+// sharePIDs puts the original's PIDs into its clone. That of a call's sender is in no registry, so a reply to its clone is a dead letter.
 func sharePIDs(clone, original protoreflect.Message) {
 	shared := func(cloned, source protoreflect.Value) protoreflect.Value {
 		if _, isPID := source.Message().Interface().(*actor.PID); isPID && source.Message().IsValid() {
