@@ -34,8 +34,9 @@ var ErrOverloaded = request.ErrOverloaded
 // sent. So do Send, Request, a future from actor.NewFuture, notifications, continuations of [Await], system messages, a PoisonPill and an
 // actor.MessageBatch.
 //
-// A call is refused only if its caller learns of that. So it runs if another actor has answered it, or still has it, as behind a broadcast
-// router. A future that an actor on its own node has forwarded always runs, because that node cannot tell.
+// A call is refused only if its caller learns of that, or has given up. So it runs if another actor has answered it, or still has it, as
+// behind a broadcast router, or if it was forwarded and its caller has crashed.
+// A future that an actor on its own node has forwarded always runs, because that node cannot tell.
 //
 // An overloaded actor can therefore stay behind if a forwarder answers each call first, as with a fallback after a timeout. To avoid that,
 // let the forwarder make a call of its own, with that timeout.

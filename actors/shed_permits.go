@@ -116,18 +116,21 @@ func (q *requests) receivePermit(from *endpoint.Endpoint, d *session.Delivery) b
 		return false
 	}
 	sender, ticket := q.node.senderOfDelivery(d), parseDetail(d.Payload).number
+	notice := func(kind string) func() {
+		return func() { q.node.peer(from.Address()).notify(sender.Id, kind, detail{number: ticket}) }
+	}
 	switch r := q.own(sender); {
 	case kind == permitGrantedType:
 		q.permits.accept(request.ID{Caller: from.Address(), Name: sender.GetId()}, ticket)
 	case kind == permitRecalledType:
 		q.permits.recall(request.ID{Caller: from.Address(), Name: sender.GetId()}, ticket)
 	case r == nil:
+		if kind == permitWantedType && q.isOwn(sender) && q.table.GivenUp.Has(sender.Id) {
+			notice(permitGrantedType)()
+		}
 	case kind == permitReturnedType:
 		r.TakeBack(request.Permit{Holder: from, Ticket: ticket})
 	default:
-		notice := func(kind string) func() {
-			return func() { q.node.peer(from.Address()).notify(sender.Id, kind, detail{number: ticket}) }
-		}
 		r.Want(request.Permit{Holder: from, Ticket: ticket, Recall: notice(permitRecalledType)}, notice(permitGrantedType))
 	}
 	return true

@@ -148,9 +148,14 @@ func (r *Request) Reply(reply any, err error) bool {
 // Abandon ends a request that has been sent, because its caller or its node gives up.
 func (r *Request) Abandon(cause error) {
 	r.mu.Lock()
-	r.givenUp = r.givenUp || !r.ended
+	open := !r.ended
+	if open {
+		r.ended, r.givenUp = true, true
+	}
 	r.mu.Unlock()
-	r.Reply(nil, rma.Unknown(cause))
+	if open {
+		r.finish(nil, rma.Unknown(cause))
+	}
 }
 
 // Close ends the request without telling the waiter, who gets the result in another way. It reports whether the request was open.

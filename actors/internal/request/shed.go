@@ -12,7 +12,7 @@ import (
 // A node knows that by itself if it has had the only copy all along. Otherwise it asks the caller's node for a permit. That grants one
 // once the asker has the only copy that is left. An actor that has passed the request on may answer all the same, so until the permit is
 // used or returned, the caller's node holds back every answer. The asker returns it before its own actor runs, or when
-// the caller's node recalls it because an answer has come.
+// the caller's node recalls it because an answer has come. Once the caller has given up, every asker gets one.
 
 // ErrOverloaded is the cause of a request that has waited too long for its actor.
 var ErrOverloaded = errors.New("the actor is overloaded")
@@ -39,6 +39,8 @@ type Permit struct {
 	Ticket uint64
 	// Recall asks the holder to return the permit. It must not block.
 	Recall func()
+
+	granted bool // Owner: Request.mu.
 }
 
 // Queue records that a copy begins to wait for an actor of this node. With a zero time it may wait for as long as it takes.
@@ -139,10 +141,15 @@ func (r *Request) grant(p *Permit) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := &r.shed
+	if r.givenUp && !p.granted {
+		p.granted = true
+		return true
+	}
 	if r.ended || s.wanted != p || s.granted || s.answering || s.shared || r.copies != 1 || len(r.legs) != 1 {
 		return false
 	}
 	s.granted = r.legs[0].on(p.Holder) || r.legs[0].Address == p.Holder.Address()
+	p.granted = s.granted
 	return s.granted
 }
 
