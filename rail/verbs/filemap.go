@@ -4,10 +4,12 @@ package verbs
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 
@@ -19,35 +21,51 @@ import (
 // errFileMapping wraps EFAULT, with which Linux 6.5 and later refuse the same memory (writable_file_mapping_allowed in mm/gup.c).
 var errFileMapping = fmt.Errorf("verbs: an HCA must not write to a shared mapping of a disk file: %w", unix.EFAULT)
 
-// checkDMAWritable returns an error unless an HCA may write to buf. DMA does not mark pages dirty, so what it writes to a shared
-// mapping of a disk file may never reach the disk, even after msync.
-func checkDMAWritable(buf []byte) error {
+var errPrivateFile = errors.New("verbs: pinning a private mapping of a file would copy all of it into anonymous memory")
+
+// mappingsOf returns the mappings of files, and the shared ones, that overlap buf.
+func mappingsOf(buf []byte) ([]mapping, error) {
 	maps, err := os.Open(processMaps)
 	if err != nil {
-		return fmt.Errorf("%w (cannot rule that out: %w)", errFileMapping, err)
+		return nil, err
 	}
 	defer maps.Close()
 	start := mem.Of(buf).Start
-	shared, err := sharedMappings(maps, start, start+uintptr(len(buf)))
+	return fileMappings(maps, start, start+uintptr(len(buf)))
+}
+
+// checkMappings returns an error unless an HCA may write to buf. With errFileMapping it may still read it.
+//
+// DMA does not mark pages dirty, so what it writes to a shared mapping of a disk file may never reach the disk, even after msync. A private
+// mapping is safe, but pinning copies all its pages, even for reading (gup_must_unshare in mm/). That is left to those which peers write.
+func checkMappings(buf []byte, mustWrite bool) error {
+	found, err := mappingsOf(buf)
 	if err != nil {
 		return fmt.Errorf("%w (cannot rule that out: %w)", errFileMapping, err)
 	}
-	for _, m := range shared {
-		if !m.inMemory() {
-			return fmt.Errorf("%w (%q)", errFileMapping, m.path)
+	for _, m := range found {
+		switch {
+		case !m.shared && !mustWrite:
+			return fmt.Errorf("%w (%q)", errPrivateFile, m.path)
+		case m.shared && !m.inMemory():
+			err = fmt.Errorf("%w (%q)", errFileMapping, m.path)
 		}
 	}
-	return nil
+	return err
 }
 
-// sharedMapping is a line of /proc/self/maps with MAP_SHARED. Private mappings need no check: pinning them for writing copies the pages.
-type sharedMapping struct {
+// mapping is a line of /proc/self/maps that is not private anonymous memory.
+type mapping struct {
 	device uint64 // of the file system
 	path   string
+	shared bool
 }
 
-// sharedMappings returns the shared mappings that overlap the addresses from start to end.
-func sharedMappings(maps io.Reader, start, end uintptr) (found []sharedMapping, err error) {
+// anonymousPaths are the names under which Linux lists private anonymous memory that has an inode.
+var anonymousPaths = []string{"/anon_hugepage (deleted)", "/dev/zero"}
+
+// fileMappings returns the mappings that overlap the addresses from start to end.
+func fileMappings(maps io.Reader, start, end uintptr) (found []mapping, err error) {
 	lines := bufio.NewScanner(maps)
 	for lines.Scan() {
 		var from, to uintptr
@@ -58,20 +76,22 @@ func sharedMappings(maps io.Reader, start, end uintptr) (found []sharedMapping, 
 		if from >= end { // the lines are sorted
 			break
 		}
-		if to <= start || !strings.HasSuffix(fields[1], "s") {
+		m := mapping{path: strings.TrimSpace(strings.Join(fields[5:], "")), shared: strings.HasSuffix(fields[1], "s")}
+		if to <= start || !m.shared && (fields[4] == "0" || slices.Contains(anonymousPaths, m.path)) {
 			continue
 		}
 		var major, minor uint32
 		if _, err := fmt.Sscanf(fields[3], "%x:%x", &major, &minor); err != nil {
 			return nil, fmt.Errorf("malformed mapping %q", lines.Text())
 		}
-		found = append(found, sharedMapping{unix.Mkdev(major, minor), strings.TrimSpace(strings.Join(fields[5:], ""))})
+		m.device = unix.Mkdev(major, minor)
+		found = append(found, m)
 	}
 	return found, lines.Err()
 }
 
 // inMemory reports whether the mapping is known to need no writeback.
-func (m sharedMapping) inMemory() bool {
+func (m mapping) inMemory() bool {
 	if anonymousDevices()[m.device] {
 		return true
 	}

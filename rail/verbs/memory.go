@@ -77,7 +77,7 @@ func (c *Card) registerFresh(buf []byte, access Access, mustWrite bool) (list me
 
 // registerAt registers buf as writable if the HCA may write to it, and otherwise as read-only, unless mustWrite is set.
 func (c *Card) registerAt(buf []byte, address uint64, access Access, mustWrite bool) (m *Memory, err error) {
-	if err = checkDMAWritable(buf); err == nil {
+	if err = checkMappings(buf, mustWrite); err == nil {
 		m, err = c.register(&Memory{buf: buf, address: address, access: access | accessLocalWrite})
 	}
 	if errors.Is(err, syscall.EFAULT) && !mustWrite {

@@ -4,6 +4,9 @@ package fakehca
 
 import (
 	"bytes"
+	"fmt"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -105,7 +108,7 @@ func TestRevokeOfReadOnlyMemoryIsABarrier(t *testing.T) {
 func TestReadOnlyMemoryDoesNotTakeThePoolsRoom(t *testing.T) {
 	weights := readOnly(t, mib, 7)
 	cfg := steady
-	cfg.RDMA.MaxPinned = 6 * mib
+	cfg.RDMA.MaxPinned = 64 * mib // however much is free, other readers may follow
 	p := connect(t, cfg, 1)
 	pool, into := p.b.newPool(t, 4*mib), p.a.alloc(t, 64*kib)
 	p.awaitLeaseRead(pool, into)
@@ -152,4 +155,39 @@ func TestReaderOfReadOnlyMemoryDisturbsNoOtherPeer(t *testing.T) {
 	t.Logf("the slowest call took %v for the reader, and %v for the other peer", pings[0].longest, pings[1].longest)
 	require.LessOrEqual(t, reader.restarts(), uint64(2))
 	require.Zero(t, other.restarts())
+}
+
+// anonymousKiB returns how much of a mapping has been copied into anonymous memory.
+func anonymousKiB(t *testing.T, memory []byte) (size int) {
+	smaps, err := os.ReadFile("/proc/self/smaps")
+	require.NoError(t, err)
+	_, rest, found := strings.Cut(string(smaps), strings.TrimPrefix(fmt.Sprintf("%p-", memory), "0x"))
+	require.True(t, found)
+	_, rest, _ = strings.Cut(rest, "Anonymous:")
+	_, err = fmt.Sscan(rest, &size)
+	require.NoError(t, err)
+	return size
+}
+
+func TestPrivateMappingIsNotDuplicated(t *testing.T) {
+	eachModel(t, func(t *testing.T) {
+		p := connect(t, steady, 1)
+		into := p.a.alloc(t, 64*kib)
+		for _, protection := range []int{unix.PROT_READ, unix.PROT_READ | unix.PROT_WRITE} {
+			table := mappedFile(t, 16*mib, unix.MAP_PRIVATE)
+			require.NoError(t, unix.Mprotect(table, protection))
+			key, before := p.b.register(t, table, rma.RemoteRead).Key(), p.b.Snapshot().RDMA
+			eventually(t, "the registration has been tried", func() bool {
+				require.NoError(t, p.Get(deadline(t), key, 0, into))
+				now := p.b.Snapshot().RDMA
+				return now.Copied.RegistrationFailed > before.Copied.RegistrationFailed || now.Registrations > before.Registrations
+			})
+			require.Zero(t, anonymousKiB(t, table))
+		}
+		require.Zero(t, p.restarts())
+
+		shared := mappedFile(t, mib, unix.MAP_SHARED)
+		require.NoError(t, unix.Mprotect(shared, unix.PROT_READ))
+		p.awaitReads(p.b.register(t, shared, rma.RemoteRead).Key(), into, 0)
+	})
 }

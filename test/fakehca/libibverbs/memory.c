@@ -5,6 +5,8 @@
 #include "fake.h"
 
 #include <linux/futex.h>
+#include <stdio.h>
+#include <sys/mman.h>
 #include <sys/syscall.h>
 
 #undef ibv_reg_mr
@@ -84,6 +86,28 @@ static bool writable(void *page)
 	return syscall(SYS_futex, &no_waiters, FUTEX_WAKE_OP_PRIVATE, 0, 0L, page, add_zero) >= 0;
 }
 
+// unshare_pages copies the pages of private file mappings into anonymous memory, as Linux does when it pins them, even for reading.
+static void unshare_pages(uintptr_t start, uintptr_t end)
+{
+	FILE *maps = fopen("/proc/self/maps", "r");
+	require(maps, "cannot read the mappings");
+	unsigned long from, to, inode;
+	char rights[5];
+	while (fscanf(maps, "%lx-%lx %4s %*s %*s %lu%*[^\n]", &from, &to, rights, &inode) == 4 && from < end) {
+		if (to <= start || rights[3] != 'p' || !inode)
+			continue;
+		from = from > start ? from : start - start % PAGE;
+		to = to < end ? to : end;
+		if (rights[1] != 'w')
+			mprotect((void *)from, to - from, PROT_READ | PROT_WRITE);
+		for (uintptr_t page = from; page < to; page += PAGE)
+			writable((void *)page);
+		if (rights[1] != 'w')
+			mprotect((void *)from, to - from, PROT_READ);
+	}
+	fclose(maps);
+}
+
 struct ibv_mr *ibv_reg_mr_iova2(struct ibv_pd *pd, void *memory, size_t length, uint64_t iova, unsigned access)
 {
 	struct device *d = device_of(pd->context);
@@ -100,6 +124,7 @@ struct ibv_mr *ibv_reg_mr_iova2(struct ibv_pd *pd, void *memory, size_t length, 
 	int error = firmware(d, CALL_reg_mr);
 	if (error)
 		return fail(error);
+	unshare_pages(start, start + length);
 
 	struct ibv_mr *mr = malloc(sizeof *mr);
 	lock();
