@@ -42,7 +42,15 @@ func stopActors(system *actor.ActorSystem, began time.Time, then func()) {
 		}
 		return
 	}
-	w := &lastTerminated{then: func() { StopActors(system, then) }}
+	w := &lastTerminated{then: func() {
+		for _, p := range Actors(system) {
+			if Stopping(p) { // it waits for its children, and would answer each further Watch at once
+				time.AfterFunc(10*time.Millisecond, func() { StopActors(system, then) })
+				return
+			}
+		}
+		StopActors(system, then)
+	}}
 	w.left.Store(int64(len(actors)))
 	watcher := BoundPID(system, "railyard-stopper", w)
 	for _, p := range actors { // all first: an actor that is already stopping answers a Watch at once
