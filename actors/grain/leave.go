@@ -1,6 +1,7 @@
 package grain
 
 import (
+	"context"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -13,8 +14,18 @@ import (
 
 // This file has a member's wait for its grains as it leaves.
 
-// leaveLimit is the time for a grain to get idle, and 10 s more for its mailbox and clean-up.
+// leaveLimit is the most time for a grain to get idle, and 10 s more for its mailbox and clean-up.
 const leaveLimit = awaitLimit + 10*time.Second
+
+// budget is the time that a leave has, from its beginning.
+type budget struct {
+	// The grains have idle to get idle, and stop to stop. The members then have tell to take a fence around those that have not.
+	idle, stop, tell time.Duration
+	// grace is how long such a fence outlasts the node. It is 0 for a leave without fences.
+	grace time.Duration
+}
+
+var fullBudget = budget{idle: awaitLimit, stop: leaveLimit, tell: fenceEvery}
 
 // errNoHeir ends a leaver's own calls, for which its grains' Awaits would otherwise wait when the whole cluster stops.
 var errNoHeir = cause.New("this member and all with that kind are leaving the cluster", actor.ErrDeadLetter, rma.ErrShutdown)
@@ -23,6 +34,7 @@ var errNoHeir = cause.New("this member and all with that kind are leaving the cl
 type (
 	// leave hands all grains over for good. After that, stopped is closed, or with last the placement actor stops.
 	leave struct {
+		idleBy  time.Time
 		stopped chan struct{}
 		last    bool
 	}
@@ -46,35 +58,36 @@ func (p grainsFirst) Shutdown(graceful bool) error {
 }
 
 // Shutdown implements cluster.IdentityLookup. It returns when this member has handed over its grains.
-func (l *lookup) Shutdown() { l.depart(nil) }
+func (l *lookup) Shutdown() { l.depart(fullBudget) }
 
-// HandOver implements nodeapi.Leaver.
-func (l *lookup) HandOver(idleLimit <-chan time.Time) {
+// HandOver implements nodeapi.Lookup.
+func (l *lookup) HandOver(ctx context.Context, grace time.Duration) {
+	b := fullBudget
+	if deadline, limited := ctx.Deadline(); limited {
+		left := time.Until(deadline)
+		b = budget{idle: min(b.idle, left/2), stop: min(b.stop, left/5*4), tell: min(b.tell, left/20)}
+	}
+	b.grace = grace
 	l.graceful.Store(true)
-	l.depart(idleLimit)
+	l.depart(b)
 }
 
-func (l *lookup) depart(idleLimit <-chan time.Time) {
-	if l.placement == nil {
+// depart returns when the member may say goodbye. Of several calls, that with the least time decides.
+func (l *lookup) depart(b budget) {
+	if l.placement == nil || l.hasDeparted() {
 		return
 	}
-	root := l.cluster.ActorSystem.Root
-	if l.departing.Swap(true) {
-		select {
-		case <-l.departed:
-		case <-idleLimit:
-			root.Send(l.placement, haste{})
-			<-l.departed
-		}
-		return
-	}
-	defer root.Send(l.placement, departure{})
-	defer close(l.departed)
-	stopped := make(chan struct{})
-	root.Send(l.placement, leave{stopped: stopped})
-	for brief, late := time.After(briefAwaitLimit), time.After(leaveLimit); ; {
+	root, stopped := l.cluster.ActorSystem.Root, make(chan struct{})
+	defer l.departing.Do(func() {
+		close(l.departed)
+		root.Send(l.placement, departure{})
+	})
+	root.Send(l.placement, leave{idleBy: time.Now().Add(b.idle), stopped: stopped})
+	for brief, stop := time.After(briefAwaitLimit), time.After(b.stop); ; {
 		select {
 		case <-stopped:
+			return
+		case <-l.departed:
 			return
 		case <-l.node.Done():
 			return
@@ -82,12 +95,35 @@ func (l *lookup) depart(idleLimit <-chan time.Time) {
 			if !l.graceful.Load() {
 				root.Send(l.placement, haste{})
 			}
-		case <-idleLimit:
-			root.Send(l.placement, haste{})
-		case <-late:
-			l.hooks.Log.Warn("grains are still running as this member leaves, and may start elsewhere", zap.Duration("waited", leaveLimit))
-			return
+		case <-stop:
+			// Without a fence, a goodbye would start those grains elsewhere at once. Silence gives them the time of a crashed member's.
+			if b.grace > 0 && l.fenceOff(b, stopped) || b.stop == leaveLimit {
+				l.hooks.Log.Warn("grains are still running as this member leaves, and may start elsewhere", zap.Duration("waited", b.stop))
+				return
+			}
 		}
+	}
+}
+
+func (l *lookup) hasDeparted() bool {
+	select {
+	case <-l.departed:
+		return true
+	default:
+		return false
+	}
+}
+
+func (p *placement) beginLeave(l leave) {
+	p.leaves = append(p.leaves, l)
+	first := !p.leaving
+	p.leaving = true
+	if first || l.idleBy.Before(p.idleBy) {
+		p.idleBy = l.idleBy
+		p.hurry(time.Until(l.idleBy))
+	}
+	if first || l.last {
+		p.adopt(p.claims.current.view, p.claims.current.isLeaver)
 	}
 }
 

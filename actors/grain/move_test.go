@@ -364,7 +364,8 @@ func TestGrainThatLoopsQuicklyStopsAtOnce(t *testing.T) {
 	})
 }
 
-func TestHeldCallIsNoOverload(t *testing.T) {
+// It would refuse the burst that follows a hold.
+func TestMovingGrainThatShedsHoldsNoRead(t *testing.T) {
 	kinds := func() []*cluster.Kind {
 		return []*cluster.Kind{cluster.NewKind("kind", actor.PropsFromFunc(endless, actors.ShedAfter(50*time.Millisecond)))}
 	}
@@ -377,7 +378,7 @@ func TestHeldCallIsNoOverload(t *testing.T) {
 		began := time.Now()
 		_, err = f.ask(identity, "kind", "where", time.Minute)
 		require.NoError(f.t, err)
-		require.InDelta(f.t, 2.9, time.Since(began).Seconds(), 0.1)
+		require.Less(f.t, time.Since(began), 100*time.Millisecond)
 		<-left
 	})
 }

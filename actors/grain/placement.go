@@ -25,8 +25,10 @@ type placement struct {
 	byID     map[string]*activation
 	stopping map[*activation]bool
 	relays   chan struct{} // a semaphore
-	// leaving is set by the first leave. Those in leaves wait for the last grain.
+	// leaving is set by the first leave, and idleBy is the earliest limit of any. Those in leaves wait for the last grain.
 	leaving  bool
+	idleBy   time.Time
+	fences   fences
 	leaves   []leave
 	warnedAt time.Time // of an overdue grain
 }
@@ -39,7 +41,7 @@ func newPlacement(l *lookup) *placement {
 	p := &placement{
 		lookup: l, claims: claims{self: l.node.Address(), current: own(l.life, noView)}, kinds: make(map[string]*kind),
 		grains: make(map[grainKey]*activation), byID: make(map[string]*activation), stopping: make(map[*activation]bool),
-		relays: make(chan struct{}, maxWaiting),
+		relays: make(chan struct{}, maxWaiting), fences: make(fences),
 	}
 	for _, name := range l.cluster.GetClusterKinds() {
 		counts := l.hooks.Census.AddKind(name)
@@ -56,12 +58,17 @@ func (p *placement) Receive(c actor.Context) {
 	case *answer:
 		p.note(m)
 	case *emptypb.Empty:
-		c.Respond(encodeClaim(p.claims.current.view, p.stopping))
+		c.Respond(p.claim())
 	case *clusterpb.Claim:
+		if m.GetFence() != nil {
+			p.fences.set(m.GetFence())
+			c.Respond(new(emptypb.Empty))
+			break
+		}
 		p.learnLeavers(decodeClaim(m))
-		c.Respond(encodeClaim(p.claims.current.view, p.stopping))
+		c.Respond(p.claim())
 	case *cluster.ClusterIdentity:
-		c.Respond(wrapperspb.Bool(p.grains[keyOf(m)] != nil))
+		c.Respond(wrapperspb.Bool(p.grains[keyOf(m)] != nil || p.fences.obstacle(m) != nil))
 	case *cluster.ActivationRequest:
 		if m.GetClusterIdentity() != nil && c.Sender() != nil {
 			p.serve(c, caller{m, c.Sender(), c.MessageHeader().Get(eagerHeader) != ""})
@@ -71,9 +78,9 @@ func (p *placement) Receive(c actor.Context) {
 	case *actor.Terminated:
 		p.noteStop(m.GetWho())
 	case leave:
-		p.leaves = append(p.leaves, m)
-		p.leaving = true
-		p.adopt(p.claims.current.view, p.claims.current.isLeaver)
+		p.beginLeave(m)
+	case stragglers:
+		m <- p.keys()
 	case haste:
 		p.hurry(0)
 	case overdue:
@@ -84,6 +91,15 @@ func (p *placement) Receive(c actor.Context) {
 	if len(p.grains) == 0 {
 		p.finishLeaves(c)
 	}
+}
+
+// claim returns this member's. It answers for the grains behind its fences as for its own that are stopping.
+func (p *placement) claim() *clusterpb.Claim {
+	claim := encodeClaim(p.claims.current.view, p.stopping)
+	if p.fences.any() {
+		claim.AskEach = new(true)
+	}
+	return claim
 }
 
 // adopt follows a change of the members, or of those among them that leave. It lets go of the grains that are now another's.
@@ -105,6 +121,7 @@ func (p *placement) adopt(members *view, leaving func(*cluster.Member) bool) {
 	}
 	p.claims.quorum = int(p.hooks.Quorum.Load())
 	p.claims.change(v)
+	p.fences.follow(v.view)
 	for _, a := range p.grains {
 		if !p.stopping[a] && v.owner(a.id) != self {
 			p.release(a)
@@ -113,9 +130,7 @@ func (p *placement) adopt(members *view, leaving func(*cluster.Member) bool) {
 	if !v.has(self) || p.life.Err() != nil { // the others will not wait for these grains
 		p.hurry(0)
 	}
-	select {
-	case <-p.departed:
-	default:
+	if !p.hasDeparted() {
 		for member := range p.claims.open {
 			go p.poll(v, member)
 		}
@@ -174,6 +189,9 @@ func (p *placement) obstacle(id *cluster.ClusterIdentity) (ask []string, err err
 	case !v.has(self) && noQuorum != nil:
 		return nil, noQuorum
 	case p.kinds[id.GetKind()] != nil && v.owner(id) == self:
+		if err := p.fences.obstacle(id); err != nil {
+			return nil, err
+		}
 		return p.claims.obstacle(id)
 	case p.leaving:
 		return nil, fmt.Errorf("%s is leaving the cluster", self)

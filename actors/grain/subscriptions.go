@@ -208,10 +208,8 @@ func (s *subscriptions) noteEnd(who pidKey) {
 // renew tells a topic what is due, until nothing is, or this node leaves.
 func (s *subscriptions) renew(t *heldTopic) {
 	for pause := firstPause; ; {
-		select {
-		case <-s.departed: // the topics drop the subscribers of a member that has left
+		if s.hasDeparted() { // the topics drop the subscribers of a member that has left
 			return
-		default:
 		}
 		done, err := s.renewOne(t)
 		switch {

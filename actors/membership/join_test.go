@@ -110,6 +110,12 @@ func (s *service) serve(c actor.Context, request string) {
 			<-ctx.Done()
 			return struct{}{}, nil
 		}, func(struct{}, error) {})
+	case "slow":
+		actors.Await(c, func(context.Context) (struct{}, error) {
+			time.Sleep(1500 * time.Millisecond)
+			return struct{}{}, nil
+		}, func(struct{}, error) { c.Respond([]byte{}) })
+		return
 	case "stuck":
 		c.Respond([]byte{})
 		time.Sleep(s.stuckFor)
@@ -356,5 +362,103 @@ func TestEachCallToAGrainCountsOnceByItsOutcome(t *testing.T) {
 		counts := n.Snapshot().Outcomes
 		require.Len(s.t, counts, 66)
 		require.Equal(s.t, []snapshot.Outcomes{{NotRun: 1}, {Kind: "(other)", NotRun: 37}}, counts[:2])
+	})
+}
+
+func TestAStuckGrainCostsOnlyItsOwnCalls(t *testing.T) {
+	for _, limit := range []time.Duration{5 * time.Second, 10 * time.Second, 25 * time.Second} {
+		t.Run(fmt.Sprint(limit), func(t *testing.T) {
+			withService(t, func(s *service) {
+				s.stuckFor = limit + 3*time.Second
+				identities := s.grainsOf(leaver, 4)
+				end := s.load(identities[2:])
+				require.NoError(s.t, s.ask(0, identities[0], "stuck"))
+				_, err := s.shutdown(leaver, limit)
+				require.ErrorContains(s.t, err, "grains that have not stopped: 1")
+				began := time.Now()
+				require.NoError(s.t, s.ask(0, identities[1], "read"))
+				require.Less(s.t, time.Since(began), 100*time.Millisecond, "a grain that has had no call meanwhile")
+				require.NoError(s.t, s.ask(client, identities[0], "read"))
+				end()
+				s.requireGoodbye()
+			})
+		})
+	}
+}
+
+// The move has 5 s. The calls that arrive in its last seconds would be cut off if it took itself to have 9 s, and served them.
+func TestHeldCallsFollowTheBudgetOfALeave(t *testing.T) {
+	withService(t, func(s *service) {
+		identity := s.grainsOf(leaver, 1)[0]
+		require.NoError(s.t, s.ask(0, identity, "busy"))
+		var calls sync.WaitGroup
+		calls.Go(func() {
+			for range 60 {
+				time.Sleep(100 * time.Millisecond)
+				calls.Go(func() {
+					_, err := s.clusters[client].Request(identity, "cart", []byte("slow"))
+					assert.NoError(s.t, err)
+				})
+			}
+		})
+		time.Sleep(time.Second)
+		_, err := s.shutdown(leaver, 10*time.Second)
+		require.NoError(s.t, err)
+		calls.Wait()
+	})
+}
+
+type finder struct{ addresses []string }
+
+func (f *finder) Find(context.Context) ([]string, error) { return f.addresses, nil }
+
+func TestJoinSucceedsAfterEachKindOfFailure(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // as in onSite
+	bubble.Test(t, func(t *testing.T) {
+		nodes := actorstest.New(t, 3)
+		kinds := cluster.WithKinds(cluster.NewKind("cart", actor.PropsFromFunc(func(c actor.Context) {
+			if request, ok := c.Message().([]byte); ok {
+				c.Respond(request)
+			}
+		})))
+		var last *cluster.Cluster
+		for i, role := range []cluster.ConfigOption{kinds, kinds, func(*cluster.Config) {}} {
+			n := nodes.Node(i)
+			fails := func(node *actors.Node, name string, cfg membership.Config, options ...cluster.ConfigOption) error {
+				_, err := membership.Join(node, name, cfg, append(options, role)...)
+				require.Error(t, err)
+				return err
+			}
+			for _, err := range []error{
+				fails(new(actors.Node), "shop", joinConfig),
+				fails(n.Node, "sh\xffp", joinConfig),
+				fails(n.Node, strings.Repeat("shop", 1<<20), joinConfig),
+				fails(n.Node, "shop", membership.Config{Seeds: (*finder)(nil), Quorum: 2}),
+				fails(n.Node, "shop", joinConfig, func(c *cluster.Config) { c.PubSubConfig = nil }),
+			} {
+				require.ErrorIs(t, err, membership.ErrConfig)
+			}
+			require.ErrorContains(t, fails(n.Node, "shop", joinConfig,
+				cluster.WithClusterContextProducer(func(*cluster.Cluster) cluster.Context { panic("a bug") })), "a bug")
+			squatter, err := n.System.Root.SpawnNamed(actor.PropsFromFunc(func(actor.Context) {}), cluster.PubSubDeliveryName)
+			require.NoError(t, err)
+			require.ErrorIs(t, fails(n.Node, "shop", joinConfig), actor.ErrNameExists)
+			require.NoError(t, n.System.Root.StopFuture(squatter).Wait())
+			listener, err := n.Listen("railyard-members") // the provider is the last to start
+			require.NoError(t, err)
+			require.ErrorContains(t, fails(n.Node, "shop", joinConfig), "railyard-members")
+			require.NoError(t, listener.Close())
+			last, err = membership.Join(n.Node, "shop", joinConfig, role)
+			require.NoError(t, err)
+		}
+		time.Sleep(time.Second)
+		for id := range grains {
+			_, err := last.Request(fmt.Sprint(id*7919, "-cart"), "cart", []byte("read"))
+			require.NoError(t, err)
+		}
+		require.Len(t, nodes.Node(0).Snapshot().Grains, 2)
+		for i := range 3 {
+			require.NoError(t, nodes.Stop(2-i))
+		}
 	})
 }

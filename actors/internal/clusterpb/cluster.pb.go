@@ -487,6 +487,7 @@ type Claim struct {
 	StoppingOmitted bool                   `protobuf:"varint,4,opt,name=stopping_omitted,json=stoppingOmitted,proto3" json:"stopping_omitted,omitempty"` // for v0.10.0: any grain may be running, because too many are stopping or a member is leaving
 	Kinds           []string               `protobuf:"bytes,5,rep,name=kinds,proto3" json:"kinds,omitempty"`
 	AskEach         *bool                  `protobuf:"varint,6,opt,name=ask_each,json=askEach,proto3,oneof" json:"ask_each,omitempty"` // whether grains are stopping; only v0.10.0 leaves it out
+	Fence           *Fence                 `protobuf:"bytes,7,opt,name=fence,proto3" json:"fence,omitempty"`                           // only in a request, and alone; the reply is a google.protobuf.Empty, except from v0.12.0
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -563,6 +564,82 @@ func (x *Claim) GetAskEach() bool {
 	return false
 }
 
+func (x *Claim) GetFence() *Fence {
+	if x != nil {
+		return x.Fence
+	}
+	return nil
+}
+
+// Fence names the grains that a member still runs as it says goodbye. It replaces that member's last one.
+type Fence struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Address       string                 `protobuf:"bytes,1,opt,name=address,proto3" json:"address,omitempty"`
+	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	Grains        []string               `protobuf:"bytes,3,rep,name=grains,proto3" json:"grains,omitempty"` // "kind/identity"
+	LastsNs       int64                  `protobuf:"varint,4,opt,name=lasts_ns,json=lastsNs,proto3" json:"lasts_ns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Fence) Reset() {
+	*x = Fence{}
+	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Fence) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Fence) ProtoMessage() {}
+
+func (x *Fence) ProtoReflect() protoreflect.Message {
+	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Fence.ProtoReflect.Descriptor instead.
+func (*Fence) Descriptor() ([]byte, []int) {
+	return file_actors_internal_clusterpb_cluster_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *Fence) GetAddress() string {
+	if x != nil {
+		return x.Address
+	}
+	return ""
+}
+
+func (x *Fence) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Fence) GetGrains() []string {
+	if x != nil {
+		return x.Grains
+	}
+	return nil
+}
+
+func (x *Fence) GetLastsNs() int64 {
+	if x != nil {
+		return x.LastsNs
+	}
+	return 0
+}
+
 type Subscriptions_Entry struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Topic         string                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
@@ -578,7 +655,7 @@ type Subscriptions_Entry struct {
 
 func (x *Subscriptions_Entry) Reset() {
 	*x = Subscriptions_Entry{}
-	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[6]
+	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -590,7 +667,7 @@ func (x *Subscriptions_Entry) String() string {
 func (*Subscriptions_Entry) ProtoMessage() {}
 
 func (x *Subscriptions_Entry) ProtoReflect() protoreflect.Message {
-	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[6]
+	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -667,7 +744,7 @@ type Claim_Member struct {
 
 func (x *Claim_Member) Reset() {
 	*x = Claim_Member{}
-	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[7]
+	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -679,7 +756,7 @@ func (x *Claim_Member) String() string {
 func (*Claim_Member) ProtoMessage() {}
 
 func (x *Claim_Member) ProtoReflect() protoreflect.Message {
-	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[7]
+	mi := &file_actors_internal_clusterpb_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -774,21 +851,27 @@ const file_actors_internal_clusterpb_cluster_proto_rawDesc = "" +
 	"\x04kind\x18\x04 \x01(\tR\x04kind\x12\x1a\n" +
 	"\bidentity\x18\x05 \x01(\tR\bidentity\x12\x14\n" +
 	"\x05stamp\x18\x06 \x01(\x03R\x05stamp\x12\x14\n" +
-	"\x05ended\x18\a \x01(\bR\x05ended\"\xcf\x02\n" +
+	"\x05ended\x18\a \x01(\bR\x05ended\"\xfe\x02\n" +
 	"\x05Claim\x12\x1b\n" +
 	"\tview_hash\x18\x01 \x01(\x04R\bviewHash\x128\n" +
 	"\amembers\x18\x02 \x03(\v2\x1e.railyard.cluster.Claim.MemberR\amembers\x12\x1a\n" +
 	"\bstopping\x18\x03 \x03(\tR\bstopping\x12)\n" +
 	"\x10stopping_omitted\x18\x04 \x01(\bR\x0fstoppingOmitted\x12\x14\n" +
 	"\x05kinds\x18\x05 \x03(\tR\x05kinds\x12\x1e\n" +
-	"\bask_each\x18\x06 \x01(\bH\x00R\aaskEach\x88\x01\x01\x1ae\n" +
+	"\bask_each\x18\x06 \x01(\bH\x00R\aaskEach\x88\x01\x01\x12-\n" +
+	"\x05fence\x18\a \x01(\v2\x17.railyard.cluster.FenceR\x05fence\x1ae\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04host\x18\x01 \x01(\tR\x04host\x12\x12\n" +
 	"\x04port\x18\x02 \x01(\x05R\x04port\x12\x14\n" +
 	"\x05kinds\x18\x03 \x03(\rR\x05kinds\x12\x1d\n" +
 	"\n" +
 	"leaving_id\x18\x04 \x01(\tR\tleavingIdB\v\n" +
-	"\t_ask_eachB$Z\"railyard/actors/internal/clusterpbb\x06proto3"
+	"\t_ask_each\"d\n" +
+	"\x05Fence\x12\x18\n" +
+	"\aaddress\x18\x01 \x01(\tR\aaddress\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x16\n" +
+	"\x06grains\x18\x03 \x03(\tR\x06grains\x12\x19\n" +
+	"\blasts_ns\x18\x04 \x01(\x03R\alastsNsB$Z\"railyard/actors/internal/clusterpbb\x06proto3"
 
 var (
 	file_actors_internal_clusterpb_cluster_proto_rawDescOnce sync.Once
@@ -803,7 +886,7 @@ func file_actors_internal_clusterpb_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_actors_internal_clusterpb_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_actors_internal_clusterpb_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_actors_internal_clusterpb_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_actors_internal_clusterpb_cluster_proto_goTypes = []any{
 	(Signal_Kind)(0),            // 0: railyard.cluster.Signal.Kind
 	(*Packet)(nil),              // 1: railyard.cluster.Packet
@@ -812,19 +895,21 @@ var file_actors_internal_clusterpb_cluster_proto_goTypes = []any{
 	(*Records)(nil),             // 4: railyard.cluster.Records
 	(*Subscriptions)(nil),       // 5: railyard.cluster.Subscriptions
 	(*Claim)(nil),               // 6: railyard.cluster.Claim
-	(*Subscriptions_Entry)(nil), // 7: railyard.cluster.Subscriptions.Entry
-	(*Claim_Member)(nil),        // 8: railyard.cluster.Claim.Member
+	(*Fence)(nil),               // 7: railyard.cluster.Fence
+	(*Subscriptions_Entry)(nil), // 8: railyard.cluster.Subscriptions.Entry
+	(*Claim_Member)(nil),        // 9: railyard.cluster.Claim.Member
 }
 var file_actors_internal_clusterpb_cluster_proto_depIdxs = []int32{
 	0, // 0: railyard.cluster.Signal.kind:type_name -> railyard.cluster.Signal.Kind
 	3, // 1: railyard.cluster.Records.records:type_name -> railyard.cluster.Record
-	7, // 2: railyard.cluster.Subscriptions.entries:type_name -> railyard.cluster.Subscriptions.Entry
-	8, // 3: railyard.cluster.Claim.members:type_name -> railyard.cluster.Claim.Member
-	4, // [4:4] is the sub-list for method output_type
-	4, // [4:4] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	8, // 2: railyard.cluster.Subscriptions.entries:type_name -> railyard.cluster.Subscriptions.Entry
+	9, // 3: railyard.cluster.Claim.members:type_name -> railyard.cluster.Claim.Member
+	7, // 4: railyard.cluster.Claim.fence:type_name -> railyard.cluster.Fence
+	5, // [5:5] is the sub-list for method output_type
+	5, // [5:5] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_actors_internal_clusterpb_cluster_proto_init() }
@@ -839,7 +924,7 @@ func file_actors_internal_clusterpb_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_actors_internal_clusterpb_cluster_proto_rawDesc), len(file_actors_internal_clusterpb_cluster_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

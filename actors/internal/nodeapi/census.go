@@ -105,6 +105,13 @@ func (c *Census) AddKind(name string) *Kind {
 	return k
 }
 
+// DropKinds undoes each AddKind.
+func (c *Census) DropKinds() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.kinds = nil
+}
+
 // Grains returns the counters in the order of the kinds' names.
 func (c *Census) Grains() (list []snapshot.GrainKind) {
 	c.mu.Lock()

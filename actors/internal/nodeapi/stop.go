@@ -20,10 +20,13 @@ type Cluster interface {
 	Close()
 }
 
-// Leaver is the lookup of package grain.
-type Leaver interface {
-	// HandOver returns when the member's grains have stopped, as in a graceful Shutdown. At idleLimit, they stop even if they are busy.
-	HandOver(idleLimit <-chan time.Time)
+// Lookup is that of package grain.
+type Lookup interface {
+	// HandOver returns when the member may say goodbye, which is within 17/20 of the context's time if the others can fence off its stuck
+	// grains. Such a fence lasts for grace after the node's end. The context's cancel has no effect.
+	HandOver(ctx context.Context, grace time.Duration)
+	// Abandon ends all but the actors of a lookup whose cluster has failed to start.
+	Abandon()
 }
 
 // Stop passes a Cluster to the node's Shutdown. It is safe for concurrent use.
@@ -45,6 +48,13 @@ func (s *Stop) Set(c Cluster) error {
 	}
 	s.cluster = c
 	return nil
+}
+
+// Clear undoes Set.
+func (s *Stop) Clear() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cluster = nil
 }
 
 // Begin records a call of Shutdown. It returns the cluster or nil, and reports whether the call is the first.

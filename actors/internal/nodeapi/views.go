@@ -40,6 +40,12 @@ func (v *Views) OnStart(f func()) {
 	v.started.Store(&f)
 }
 
+// Release undoes OnStart.
+func (v *Views) Release() {
+	v.started.Store(nil)
+	v.used.Store(false)
+}
+
 // InUse reports whether a cluster has been configured for the node.
 func (v *Views) InUse() bool { return v.used.Load() }
 

@@ -18,6 +18,8 @@ import (
 
 const (
 	busyKind = "busy"
+	// sheddingKind is for the shapes whose names end in sheds.
+	sheddingKind, sheds = "shedding", "that sheds"
 	// idleLimit is the longest time that a moving grain gets to become idle.
 	idleLimit = 9 * time.Second
 	// onItsWay is how long before a stop a message may have been sent that the grain does not get.
@@ -54,7 +56,10 @@ type busyGrain struct {
 
 // busy joins and stops members while such programs run.
 func (w *world) busy() {
-	members := w.calm()
+	members := w.nodes(true)
+	if !w.profile.moves { // otherwise this is the only episode
+		members = w.calm()
+	}
 	w.setPlanned(time.Now())
 	home := members[0]
 	life, quit := context.WithCancel(context.Background())
@@ -83,7 +88,7 @@ func (w *world) busy() {
 	for _, p := range programs {
 		p.callers.Wait()
 	}
-	time.Sleep(3 * time.Second)
+	time.Sleep(jobTime + time.Second)
 	for _, p := range programs {
 		if pid := p.get(); pid != nil {
 			p.from.System.Root.Stop(pid)
@@ -115,6 +120,13 @@ func (p *program) judge() {
 	if p.unretried >= p.starts { // one may be on its way at each move
 		p.failLocked("busy call", "%d calls without a retry have failed in %d moves of %v", p.unretried, p.starts-1, p)
 	}
+}
+
+func (p *program) kind() string {
+	if strings.HasSuffix(p.shape.name, sheds) {
+		return sheddingKind
+	}
+	return busyKind
 }
 
 func (p *program) String() string { return fmt.Sprintf("grain %s (%s)", p.identity, p.shape.name) }
@@ -220,7 +232,7 @@ func (p *program) asks(limit time.Duration, message any) func() error {
 			ctx, cancel = context.WithTimeout(ctx, limit)
 			defer cancel()
 		}
-		_, err := grain.Ask[any](ctx, p.from.Node.Node, p.from.cluster, p.identity, busyKind, message)
+		_, err := grain.Ask[any](ctx, p.from.Node.Node, p.from.cluster, p.identity, p.kind(), message)
 		return err
 	}
 }
@@ -228,7 +240,7 @@ func (p *program) asks(limit time.Duration, message any) func() error {
 // requests returns a call as a generated client makes it.
 func (p *program) requests(message any, options ...cluster.GrainCallOption) func() error {
 	return func() error {
-		_, err := p.from.cluster.Request(p.identity, busyKind, message, options...)
+		_, err := p.from.cluster.Request(p.identity, p.kind(), message, options...)
 		return err
 	}
 }
@@ -254,7 +266,7 @@ func within(limit time.Duration, call func() error) func() error {
 	}
 }
 
-func (p *program) get() *actor.PID { return p.from.cluster.Get(p.identity, busyKind) }
+func (p *program) get() *actor.PID { return p.from.cluster.Get(p.identity, p.kind()) }
 
 // stream calls send with the numbers from 1 on. It keeps the grain's PID until that has terminated, or send fails.
 func (p *program) stream(pause time.Duration, send func(to *actor.PID, number int64) error) {

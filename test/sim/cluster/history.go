@@ -31,6 +31,8 @@ type profile struct {
 	site bool
 	// scaling gives a cluster of any size a Quorum of 2.
 	scaling bool
+	// moves has 3 or 4 members with a small Window, whose busy grains are only the ordinary ones.
+	moves bool
 }
 
 var profiles = map[string]profile{
@@ -38,22 +40,28 @@ var profiles = map[string]profile{
 		(*world).planned, (*world).planned, (*world).outage, (*world).outage, (*world).shortCut,
 		(*world).mixed, (*world).mixed, (*world).mixed, (*world).busy,
 	}},
-	"planned": {episodes: []func(*world){(*world).planned}},
-	"busy":    {episodes: []func(*world){(*world).busy}},
-	"site":    {site: true},
-	"outages": {episodes: []func(*world){(*world).outage}},
-	"cuts":    {episodes: []func(*world){(*world).shortCut}},
-	"leaves":  {episodes: []func(*world){func(w *world) { w.leaveAmid(w.pick(w.nodes(true), 1)[0]) }}},
-	"restart": {episodes: []func(*world){(*world).restartAll}},
-	"scaling": {episodes: []func(*world){(*world).scale}, scaling: true},
-	"polling": {episodes: []func(*world){(*world).planned, (*world).mixed, (*world).mixed}, polling: true},
+	"planned":   {episodes: []func(*world){(*world).planned}},
+	"busy":      {episodes: []func(*world){(*world).busy}},
+	"moves":     {episodes: []func(*world){(*world).busy, (*world).busy, (*world).busy, (*world).deadline}, moves: true},
+	"deadlines": {episodes: []func(*world){(*world).deadline}, moves: true},
+	"site":      {site: true},
+	"outages":   {episodes: []func(*world){(*world).outage}},
+	"cuts":      {episodes: []func(*world){(*world).shortCut}},
+	"leaves":    {episodes: []func(*world){func(w *world) { w.leaveAmid(w.pick(w.nodes(true), 1)[0]) }}},
+	"restart":   {episodes: []func(*world){(*world).restartAll}},
+	"scaling":   {episodes: []func(*world){(*world).scale}, scaling: true},
+	"polling":   {episodes: []func(*world){(*world).planned, (*world).mixed, (*world).mixed}, polling: true},
 }
 
 // run plays one history. Each episode starts from a healthy cluster, and ends with a repair.
 func (w *world) run(t *testing.T) {
 	w.size = 3 + w.rand.IntN(5)
+	if w.profile.moves {
+		w.size = 3 + w.size%2
+	}
 	w.habits = newHabits(w.rand)
-	if w.registry == nil && !w.profile.scaling {
+	brief := w.profile.scaling || w.profile.moves // one episode, without visitors
+	if w.registry == nil && !brief {
 		w.visitors = []int{0, 0, 0, 0, 0, 0, 4, 4, 4, 25, 25, 100}[w.rand.IntN(12)]
 	}
 	w.build(t)
@@ -66,7 +74,7 @@ func (w *world) run(t *testing.T) {
 	for range episodes {
 		w.profile.episodes[w.rand.IntN(len(w.profile.episodes))](w)
 		w.repair()
-		if w.profile.scaling { // it has several steps of its own
+		if brief {
 			break
 		}
 	}

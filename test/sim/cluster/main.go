@@ -4,6 +4,7 @@
 //	go run ./test/sim/cluster --profile polling   joins, leaves and kills with a provider whose members learn of them at different times
 //	go run ./test/sim/cluster --profile site      reused addresses, a second cluster, jobs, links that half work, and mixed timeouts
 //	go run ./test/sim/cluster --profile scaling   a Quorum of 2 in clusters that grow and shrink, and are split again and again
+//	go run ./test/sim/cluster --profile moves     ordinary busy grains (ordinary.go), and stuck ones at a Shutdown with a deadline
 //	go run ./test/sim/cluster --jobs 3600         what an hour of short-lived clients leaves behind
 //	go run ./test/sim/cluster --disthash          protoactor's lookup, which must fail
 //	go run ./test/sim/cluster --members 50        how long a large cluster takes to form and to recover, and its idle traffic
@@ -43,7 +44,7 @@ func main() {
 	seeds := flag.Uint64("seeds", 100, "how many seeds to run")
 	name := flag.String("profile", "",
 		`"planned", "busy", "outages", "cuts", "leaves" or "restart" runs only such episodes; `+
-			`"polling", "site" and "scaling" change the world`)
+			`"polling", "site", "scaling", "moves" and "deadlines" change the world`)
 	disthash := flag.Bool("disthash", false, "use protoactor's lookup")
 	only := flag.String("shape", "", "the busy grains have only the shapes whose names contain this")
 	members := flag.Int("members", 0, "run no seeds, but measure a cluster of this size")
@@ -51,7 +52,10 @@ func main() {
 	testing.Init()
 	flag.Parse()
 	profile, known := profiles[*name]
-	shapes = slices.DeleteFunc(shapes, func(s shape) bool { return !strings.Contains(s.name, *only) })
+	if profile.moves {
+		shapes = nil
+	}
+	shapes = slices.DeleteFunc(append(shapes, ordinary...), func(s shape) bool { return !strings.Contains(s.name, *only) })
 	if flag.NArg() > 0 || len(shapes) == 0 || !known || *members != 0 && *members < 5 {
 		log.Fatal("cluster: invalid arguments; see --help")
 	}

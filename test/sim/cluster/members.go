@@ -59,6 +59,9 @@ func (w *world) join(n *actorstest.Node) {
 	if w.disthash {
 		lookup = disthash.New()
 	}
+	if _, err := n.System.Root.SpawnNamed(actor.PropsFromFunc(model), modelName); err != nil {
+		w.fail("join", "%v", err)
+	}
 	habit := w.rand.IntN(6)
 	n.System.EventStream.Subscribe(func(event any) {
 		if t, ok := event.(*cluster.ClusterTopology); ok {
@@ -68,7 +71,8 @@ func (w *world) join(n *actorstest.Node) {
 	})
 	counters := actor.PropsFromProducer(func() actor.Actor { return w.produce(m) })
 	options := []cluster.ConfigOption{
-		cluster.WithKinds(cluster.NewKind(kind, counters), cluster.NewKind(busyKind, actor.PropsFromProducer(w.produceBusy))),
+		cluster.WithKinds(cluster.NewKind(kind, counters), cluster.NewKind(busyKind, actor.PropsFromProducer(w.produceBusy)),
+			cluster.NewKind(sheddingKind, actor.PropsFromProducer(w.produceBusy, actors.ShedAfter(100*ms)))),
 	}
 	if !w.measuring { // protoactor's gossip decides nothing here, and is slow
 		options = append(options, func(c *cluster.Config) { c.GossipInterval = 2 * time.Second })

@@ -67,7 +67,7 @@ var shapes = []shape{
 	})},
 	{"AskAsync in a pipeline", idleLimit, worker, pipeline(askAsync)},
 	{"lookups without retries", 0, worker, withoutRetries},
-	{"futures beside a timer", 0, ticking(worker), ownRetries},
+	{"futures beside a timer", idleLimit, ticking(worker), ownRetries},
 	{"many jobs", 2 * time.Second, jobs(1500 * ms), func(p *program) { p.every(200*ms, p.asks(5*time.Second, read)) }},
 	{"short jobs of a slow handler", 0, jobs(10 * ms), func(p *program) { p.every(110*ms, p.asks(5*time.Second, read)) }},
 	{"writing behind", 0, writeBehind, func(p *program) { p.every(100*ms, p.asks(5*time.Second, read)) }},
@@ -82,18 +82,12 @@ var shapes = []shape{
 	}},
 	{"saving in Stopping", 0, saver, func(p *program) { p.every(70*ms, p.asks(5*time.Second, read)) }},
 	{"an idle timeout", 2 * time.Second, idling, func(p *program) { p.every(200*ms, p.asks(10*time.Second, work(2*time.Second))) }},
-	// A new activation counts such calls as its work until the first has timed out.
-	{"calls without answers", 3 * time.Second, worker, func(p *program) {
-		p.loop(500*ms, func() {
-			p.from.System.Root.RequestFuture(p.get(), done, 5*time.Second) // nobody waits for it
-		})
-		time.Sleep(1500 * ms)
-	}},
 	{"a steady backlog", 3 * time.Second, backlogged, func(p *program) { p.every(300*ms, p.asks(5*time.Second, read)) }},
 	{"a loop", 0, looping, func(p *program) { p.every(300*ms, p.asks(5*time.Second, read)) }},
 }
 
 // worker serves the common requests. An Int64Value is a numbered part, an Int32Value a commit, and a UInt32Value a numbered call.
+// A GrainRequest takes a second for each step of its index, and a millisecond for each byte.
 func worker(g *busyGrain) func(actor.Context) {
 	return func(c actor.Context) {
 		answer := func() { c.Respond(done) }
@@ -106,7 +100,7 @@ func worker(g *busyGrain) func(actor.Context) {
 			if m.GetMethodIndex() == 0 {
 				answer()
 			} else {
-				await(c, time.Duration(m.GetMethodIndex())*time.Second, answer)
+				await(c, time.Duration(m.GetMethodIndex())*time.Second+time.Duration(len(m.GetMessageData()))*ms, answer)
 			}
 		case *wrapperspb.Int64Value:
 			g.got++
@@ -222,10 +216,9 @@ func withoutRetries(p *program) {
 	})
 }
 
-// ownRetries calls as the generated clients of earlier releases do. They are on the client, where no timer of the grain can be their own.
+// ownRetries repeats a future after a dead letter. The grain cannot know that, so it holds none, and is busy until its limit.
 func ownRetries(p *program) {
-	p.from = p.members[p.size]
-	p.every(150*ms, func() (err error) {
+	p.every(150*ms, mayBeCut(func() (err error) {
 		pids := p.from.cluster.PidCache
 		for range 3 {
 			pid, cached := pids.Get(p.identity, busyKind)
@@ -239,7 +232,7 @@ func ownRetries(p *program) {
 			pids.Remove(p.identity, busyKind)
 		}
 		return err
-	})
+	}))
 }
 
 // ticking gives a grain a timer.

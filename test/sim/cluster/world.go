@@ -106,6 +106,9 @@ func (w *world) build(t *testing.T) {
 	w.Cluster = actorstest.New(quiet{t}, nodes, actorstest.Links(200*time.Microsecond, 0),
 		actorstest.Configure(func(i int, c *actors.Config) {
 			c.Errors = map[string]error{"stale": errStale}
+			if w.profile.moves {
+				c.Window, c.MaxMessage = smallWindow, smallWindow/4
+			}
 			c.Setup = func(*actors.Node) error {
 				if w.started {
 					w.join(w.Node(i))
