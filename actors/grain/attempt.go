@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -36,7 +37,7 @@ type undisclosed struct{ context.Context }
 func (undisclosed) Deadline() (time.Time, bool) { return time.Time{}, false }
 
 // call makes one attempt. As with a future, an error that the grain answers with is the reply, unless only its text has arrived.
-func (l *lookup) call(pid *actor.PID, message any, timeout time.Duration) result {
+func (l *lookup) call(ctx context.Context, pid *actor.PID, message any, timeout time.Duration) result {
 	header, body, _ := actor.UnwrapEnvelope(message)
 	request := &actor.MessageEnvelope{Message: body}
 	if header != nil && header.Length() > 0 {
@@ -47,8 +48,6 @@ func (l *lookup) call(pid *actor.PID, message any, timeout time.Duration) result
 	case *cluster.SubscribeRequest, *cluster.UnsubscribeRequest:
 		request.SetHeader(heldHeader, original)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
 	reply, err := l.node.Ask(nodeapi.Attempt(undisclosed{ctx}, timeout), pid, request)
 	if err == nil {
 		return result{reply: reply, final: true}
@@ -65,7 +64,9 @@ func (l *lookup) call(pid *actor.PID, message any, timeout time.Duration) result
 
 // callThrough makes one attempt with the application's context and middleware. Those send to a PID with the grain's name, which turns the
 // request into a call, and passes its result to their future.
-func callThrough[F protoactor.Future](l *lookup, sender futureSender[F], pid *actor.PID, message any, timeout time.Duration) result {
+func callThrough[F protoactor.Future](ctx context.Context, l *lookup, sender futureSender[F], pid *actor.PID, message any,
+	timeout time.Duration) result {
+	var borrowed sync.RWMutex // each call has the message until it returns
 	var sent, notRun atomic.Int32
 	target := protoactor.Bind(actor.NewPID(pid.GetAddress(), pid.GetId()), protoactor.Func(func(request any) {
 		replyTo := actor.UnwrapEnvelopeSender(request)
@@ -74,8 +75,10 @@ func callThrough[F protoactor.Future](l *lookup, sender futureSender[F], pid *ac
 			return
 		}
 		sent.Add(1)
+		borrowed.RLock()
 		go func() {
-			r := l.call(pid, request, timeout)
+			r := l.call(ctx, pid, request, timeout)
+			borrowed.RUnlock()
 			if !r.final {
 				notRun.Add(1)
 			}
@@ -90,6 +93,8 @@ func callThrough[F protoactor.Future](l *lookup, sender futureSender[F], pid *ac
 		}
 		return result{reply: reply, final: true}
 	case actor.ErrTimeout:
+		borrowed.Lock()
+		defer borrowed.Unlock()
 		err = rma.Unknown(cause.Mark(err, context.DeadlineExceeded))
 	case actor.ErrDeadLetter:
 		err = errLostFuture

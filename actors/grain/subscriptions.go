@@ -10,7 +10,6 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/internal/nodeapi"
-	"railyard/rma"
 )
 
 // A topic is a grain, whose next activation knows no subscribers. So other nodes hold each subscription: they watch the topic, and
@@ -213,7 +212,7 @@ func (s *subscriptions) renew(t *heldTopic) {
 		}
 		done, err := s.renewOne(t)
 		switch {
-		case done || errors.Is(err, rma.ErrShutdown):
+		case done:
 			return
 		case err == nil:
 			pause = firstPause

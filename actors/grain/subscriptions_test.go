@@ -251,6 +251,18 @@ func TestSubscriptionEndsWithItsSubscriber(t *testing.T) {
 	}
 }
 
+func TestSubscriptionSurvivesAPanicOfItsTopic(t *testing.T) {
+	withTopic(t, false, func(f *farm, in *inbox, topic string) {
+		_, err := f.clusters[client].SubscribeWithReceive(topic, in.receive("pid"))
+		require.NoError(f.t, err)
+		f.Node(2).System.Root.Send(f.clusters[2].Get(topic, cluster.TopicActorKind), (*cluster.Initialize)(nil))
+		time.Sleep(time.Second)
+		require.NoError(f.t, f.publish(0, topic, 1))
+		time.Sleep(time.Second)
+		require.Equal(f.t, []int64{1}, in.of("pid"))
+	})
+}
+
 func TestSubscriberReturnsWithItsRemovedMember(t *testing.T) {
 	withTopic(t, false, func(f *farm, in *inbox, topic string) {
 		_, err := f.clusters[1].SubscribeWithReceive(topic, in.receive("pid"))

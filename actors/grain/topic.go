@@ -69,7 +69,10 @@ func (t *topic) Receive(c actor.Context) {
 	switch m := c.Message().(type) {
 	case *actor.Started:
 		t.begin(cluster.GetClusterIdentity(c).GetIdentity())
-	case *actor.Stopping, *actor.Restarting:
+	case *actor.Restarting: // it forgets its subscribers, and only its end tells their holders
+		t.endReplay()
+		c.Stop(c.Self())
+	case *actor.Stopping:
 		t.endReplay()
 	case *cluster.PubSubBatch:
 		if t.keep(m) {

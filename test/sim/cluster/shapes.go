@@ -83,6 +83,7 @@ var shapes = []shape{
 	{"saving in Stopping", 0, saver, func(p *program) { p.every(70*ms, p.asks(5*time.Second, read)) }},
 	{"an idle timeout", 2 * time.Second, idling, func(p *program) { p.every(200*ms, p.asks(10*time.Second, work(2*time.Second))) }},
 	{"a steady backlog", 3 * time.Second, backlogged, func(p *program) { p.every(300*ms, p.asks(5*time.Second, read)) }},
+	{"a subscriber", 0, worker, subscriber},
 	{"a loop", 0, looping, func(p *program) { p.every(300*ms, p.asks(5*time.Second, read)) }},
 }
 
@@ -420,4 +421,28 @@ func looping(g *busyGrain) func(actor.Context) {
 		}
 		receive(c)
 	}
+}
+
+// subscriber publishes to a topic that moves like any grain. It must get each confirmed publication once, and in order.
+func subscriber(p *program) {
+	var last int64
+	pid := p.from.System.Root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
+		if m, ok := c.Message().(*wrapperspb.Int64Value); ok {
+			if last++; m.GetValue() != last {
+				p.fail("publication", "the subscriber of %v gets %d instead of %d", p, m.GetValue(), last)
+			}
+			p.locked(func() { p.done++ })
+		}
+	}))
+	if _, err := p.from.cluster.SubscribeByPid(p.identity, pid); err != nil {
+		p.fail("publication", "subscribing to %v has failed: %v", p, err)
+	}
+	var number int64
+	p.loop(10*ms, func() {
+		number++
+		if _, err := p.from.cluster.Publisher().Publish(context.Background(), p.identity, wrapperspb.Int64(number)); err != nil {
+			p.fail("publication", "publishing to %v has failed: %v", p, err)
+		}
+		p.locked(func() { p.accepted++ })
+	})
 }
