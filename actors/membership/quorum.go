@@ -68,13 +68,15 @@ func (r *roster) keepsOut(now time.Time, p *peer) bool {
 	return r.stranded && r.reached(now) >= r.cfg.Quorum && now.Sub(p.givenUp) < r.cfg.silentAfter()
 }
 
-// hearsQuorum reports whether a client receives from enough members that are not stranded, and so is on the side that goes on.
-func (r *roster) hearsQuorum(now time.Time) bool {
+// checkSide keeps a client from removing members unless it has been on the side that goes on for a while. Stranded ones answer it too.
+func (r *roster) checkSide(now time.Time) {
 	members := 0
 	for _, p := range r.peers {
 		if now.Sub(p.heard) < r.cfg.silentAfter() {
 			members++
 		}
 	}
-	return members >= r.cfg.Quorum
+	if r.client && r.hasQuorum() && members < r.cfg.Quorum {
+		r.since = now
+	}
 }

@@ -80,7 +80,7 @@ func (r *roster) allConfirm(now time.Time, address string) bool {
 func (r *roster) mayRemove(now time.Time, address string) bool {
 	longer := Config{Timeout: max(r.cfg.Timeout, r.peers[address].timeout)} // an older member's lease follows its own Timeout
 	leaseOver := r.silentFor(now, address, longer.removeAfter())
-	inMajority := r.hasQuorum() && now.Sub(r.since) >= r.cfg.Timeout && (!r.client || r.hearsQuorum(now))
+	inMajority := r.hasQuorum() && now.Sub(r.since) >= r.cfg.Timeout
 	if leaseOver && r.keepsOut(now, r.peers[address]) {
 		return true
 	}
