@@ -34,6 +34,7 @@ type scenario struct {
 	play                 func(*pair)
 	tls                  bool // node 0 has TLS files
 	quorum               int  // if set, the nodes are the members of a cluster
+	further              int  // nodes beyond the pair
 }
 
 func fourConnections(_ int, c *actors.Config) { c.Rails[0].Connections, c.Rails[1].Connections = 4, 4 }
@@ -149,7 +150,7 @@ var scenarios = []scenario{
 	{name: "this member leaves, and its node runs on", quorum: 1, play: func(p *pair) {
 		cluster.GetCluster(p.Node(0).System).Shutdown(true)
 	}},
-	{name: "a member crashes", quorum: 1, fired: "MemberRemoved", ongoing: "MemberRemoved", play: func(p *pair) { p.Kill(1) }},
+	{name: "a member crashes", quorum: 2, further: 1, fired: "MemberRemoved", ongoing: "MemberRemoved", play: func(p *pair) { p.Kill(1) }},
 	{name: "a crash takes the quorum", quorum: 2, fired: "PeerLost NoQuorum QuorumLost", ongoing: "PeerLost NoQuorum QuorumLost",
 		play: func(p *pair) { p.Kill(1) }},
 	{name: "a partition takes the quorum between two scrapes", quorum: 2, fired: "QuorumLost", ongoing: "QuorumLost", play: func(p *pair) {
@@ -190,7 +191,7 @@ func (s scenario) record(t *testing.T) (scrapes []map[string]float64) {
 	if s.quorum > 0 {
 		opts = append(opts, members(t, s.quorum))
 	}
-	p, over := newPair(t, opts...), make(chan struct{})
+	p, over := pairAmong(t, 2+s.further, opts...), make(chan struct{})
 	p.tlsPaths = paths
 	go func() {
 		defer close(over)

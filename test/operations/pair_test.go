@@ -57,7 +57,10 @@ func on(node int, change func(*actors.Config)) actorstest.Option {
 	})
 }
 
-func newPair(t *testing.T, opts ...actorstest.Option) *pair {
+func newPair(t *testing.T, opts ...actorstest.Option) *pair { return pairAmong(t, 2, opts...) }
+
+// pairAmong returns the first two of that many nodes.
+func pairAmong(t *testing.T, nodes int, opts ...actorstest.Option) *pair {
 	p := &pair{t: t}
 	record := actorstest.Setup(func(n *actorstest.Node) {
 		events := n.Events().Subscribe(t.Context())
@@ -69,7 +72,7 @@ func newPair(t *testing.T, opts ...actorstest.Option) *pair {
 			}
 		}()
 	})
-	p.Cluster = actorstest.New(t, 2, append([]actorstest.Option{record, actorstest.Links(time.Millisecond, linkRate)}, opts...)...)
+	p.Cluster = actorstest.New(t, nodes, append([]actorstest.Option{record, actorstest.Links(time.Millisecond, linkRate)}, opts...)...)
 	for i := range p.peers {
 		var err error
 		p.peers[i], err = p.Node(i).Connect(t.Context(), p.Node(1-i).Address())
