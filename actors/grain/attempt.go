@@ -86,17 +86,17 @@ func callThrough[F protoactor.Future](ctx context.Context, l *lookup, sender fut
 		}()
 	}))
 	reply, err := sender.RequestFuture(target, message, timeout).Result()
-	switch err { //nolint:errorlint // these are the future's own
-	case nil:
+	switch {
+	case err == nil:
 		if _, none := reply.(nilReply); none {
 			reply = nil
 		}
 		return result{reply: reply, final: true}
-	case actor.ErrTimeout:
+	case err == actor.ErrTimeout: //nolint:errorlint // a wrapped one is the call's
 		borrowed.Lock()
 		defer borrowed.Unlock()
 		err = rma.Unknown(cause.Mark(err, context.DeadlineExceeded))
-	case actor.ErrDeadLetter:
+	case err == actor.ErrDeadLetter: //nolint:errorlint // the same
 		err = errLostFuture
 	}
 	return result{err: err, final: !mayRetry(err) || notRun.Load() == 0 || notRun.Load() < sent.Load()}

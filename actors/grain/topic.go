@@ -154,7 +154,8 @@ func (t *topic) subscribe(c actor.Context, sub subscription) {
 		return
 	}
 	if missed > 0 {
-		t.hooks.Log.Warn("a subscriber has missed publications while its topic moved", zap.String("topic", t.name), zap.Int("missed", missed))
+		t.hooks.Log.Warn("a subscriber has missed publications while its topic moved",
+			zap.String("topic", t.name), zap.Int("missed", missed))
 	}
 	if len(batches) == 0 {
 		return
