@@ -45,8 +45,9 @@ func (c *Config) checkCredentials() error {
 	if where == "" {
 		return nil
 	}
-	return cause.Mark(refused("Secret", "empty", "any host could join this node at "+where+" (give all nodes the same Config.Secret, such as "+
-		`the output of "openssl rand -hex 32", or Config.TLS; or set Config.Insecure if you trust the whole network)`), cause.ErrOpen)
+	return cause.Mark(refused("Secret", "empty", "any host could join this node at "+where+
+		` (give all nodes the same Config.Secret, such as the output of "openssl rand -hex 32", or Config.TLS; `+
+		"or set Config.Insecure if you trust the whole network)"), cause.ErrOpen)
 }
 
 // exposure names a place at which other hosts could ever reach the node, also through a proxy, or returns "".

@@ -179,7 +179,7 @@ func (j *job) add(ctx context.Context, q replica.Reconfigure) error {
 		case p.Running:
 			j.show(Progress{fmt.Sprintf("resyncing %s", n), max(0, p.Total-p.Left), p.Total})
 		default:
-			j.show(Progress{Step: fmt.Sprintf("waiting for %s: run `replicator serve` there, on an empty directory and with --restored", n)})
+			j.show(Progress{Step: fmt.Sprintf("waiting for %s: run `replicator serve --restored` there, on an empty directory", n)})
 		}
 		joining = true
 		return false, nil

@@ -39,8 +39,8 @@ func loadState(cfg *Config) (s stored, err error) {
 	}
 	moved := len(owners) > 0 && !slices.Contains(owners, cfg.Settings.Self)
 	if moved && cfg.Store.Sequence() > 0 && !cfg.Restored && (!cfg.ForceSurvivor || s.Forced) {
-		return s, fmt.Errorf("%w, %v: use that as the first --rail, or start %s on an empty directory with --restored and run `replicator member replace`",
-			ErrMoved, owners, cfg.Settings.Self)
+		return s, fmt.Errorf("%w, %v: use that as the first --rail, or start %s on an empty directory with --restored "+
+			"and run `replicator member replace`", ErrMoved, owners, cfg.Settings.Self)
 	}
 	if moved && !cfg.ForceSurvivor {
 		cfg.Restored = true // it knows nothing of what this address has promised
