@@ -37,6 +37,8 @@ func (d *division) decide(g *Generation, o *Op) (size uint64, other *Generation)
 	d.survey(g, o)
 	defer clear(d.lanes)
 	left := o.unsentBytes()
+	queued := float64(o.size()) * float64(max(g.queue.bulk.len()-1, 0))
+	sched.DropLate(d.outlooks, max(float64(o.size()), float64(left)+float64(g.s.lanes.largeInFlight()))+queued)
 	d.sizeChunks(o, left)
 	first := d.firstOfSooner(left)
 	if first == 0 {

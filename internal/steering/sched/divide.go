@@ -54,13 +54,22 @@ func (r *sustainedRate) price(roundTrip time.Duration) float64 {
 	if r.late < sampleTime.Seconds() || r.bytes < sampleBytes {
 		return 0
 	}
+	return r.withoutRoundTrip(r.busy/r.bytes, roundTrip)
+}
+
+// withoutRoundTrip returns the part of a price that the round trip does not explain.
+func (r *sustainedRate) withoutRoundTrip(price float64, roundTrip time.Duration) float64 {
 	stay := r.area / r.bytes
-	return r.busy / r.bytes * max(1-roundTrip.Seconds()/stay, 0)
+	return price * max(1-roundTrip.Seconds()/stay, 0)
 }
 
 // Outlook says how a carrier would deliver more bulk data: at Rate bytes per second, from Start on. That is in seconds, as Path.Finish
 // counts them, and is infinite if the carrier takes nothing now.
-type Outlook struct{ Start, Rate float64 }
+type Outlook struct {
+	Start, Rate float64
+	// Late is the mean time, in seconds, by which it has recently missed such an outlook.
+	Late float64
+}
 
 // Outlook returns the carrier's outlook behind its backlog and so many further bytes. full says that it may have no more in flight.
 //
@@ -68,11 +77,17 @@ type Outlook struct{ Start, Rate float64 }
 // mean rate, or with less if a queue has shown that.
 // A full carrier counts with the rate that it has shown: no more data can test a guess that it is faster.
 func (p *Path) Outlook(now time.Duration, further uint64, full bool) Outlook {
-	backlog := p.backlog()
+	backlog, sustained := p.backlog(), p.sustained.price(p.rtt.value)
 	// Parts that are too short to queue do not lower the rate.
-	price := max(p.price(backlog), p.transit.least, p.sustained.price(p.rtt.value))
+	price := max(p.price(backlog), p.transit.least, sustained)
 	if fast := p.s.fast; fast.includes(price) && (price < fast.meanPrice || !p.rate.limit) {
 		price = fast.meanPrice
+	}
+	// The rate of a lone transfer includes its round trip, so a fast path would seem the slower the more the others take.
+	if r := &p.sustained; p.rate.limit && !p.lossy() && r.area > 0 {
+		if net := max(r.withoutRoundTrip(price, p.rtt.value), p.transit.least, sustained); net > 0 && net*tolerance < price {
+			price = net
+		}
 	}
 	if shown := max(p.rate.value, p.BurstRate()); full && shown > 0 {
 		price = max(price, 1/shown)
@@ -80,7 +95,7 @@ func (p *Path) Outlook(now time.Duration, further uint64, full bool) Outlook {
 	if p.exhausted() {
 		return Outlook{Start: math.Inf(1), Rate: 1 / price}
 	}
-	return Outlook{Start: (p.waiting(now, backlog, price)+float64(further))*price + p.delay, Rate: 1 / price}
+	return Outlook{Start: (p.waiting(now, backlog, price)+float64(further))*price + p.delay, Rate: 1 / price, Late: p.lateBy}
 }
 
 // waiting returns the bytes of a backlog that delay new data. On a long path, most have left already and only await their Ack. They are

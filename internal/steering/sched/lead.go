@@ -34,6 +34,7 @@ func (s *Scheduler) observe(now time.Duration, waiting uint64) {
 		}
 		p.inbound, p.outbound = p.inbound*keep, p.outbound*keep
 		p.sustained.fade(keep)
+		p.late.fade(keep)
 		p.evidence.shown = max(p.evidence.shown, p.outbound)
 	}
 	*d = demand{peak: max(d.peak*keep, float64(waiting)), sends: d.sends * keep, at: now}

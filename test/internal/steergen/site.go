@@ -82,6 +82,9 @@ func (s Site) String() string {
 		if s.Back != nil {
 			rail += fmt.Sprintf(" (queue %v; back %.3g, queue %v)", r.QueueTime(), s.Back[i].Rate/Gbit, s.Back[i].QueueTime())
 		}
+		if r.Pause > 0 {
+			rail += fmt.Sprintf(" (pauses for %v in %v)", r.Pause, r.PauseEvery)
+		}
 		rails = append(rails, rail)
 	}
 	text := fmt.Sprintf("%s [%s] buffer %d MiB; %v", s.Name, strings.Join(rails, " "), s.Rails[0].SocketBuffer>>20, s.Loads)

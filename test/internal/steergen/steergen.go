@@ -31,6 +31,8 @@ type Rail struct {
 	Packet, SocketBuffer int
 	// Switched puts the bottleneck of such packets into a switch, which drops what exceeds Queue.
 	Switched bool
+	// For the first Pause of each PauseEvery, the rail sends nothing in either direction, as under a switch's flow control.
+	Pause, PauseEvery time.Duration
 }
 
 func (r Rail) String() string {

@@ -42,6 +42,9 @@ func (l *link) send(p packet) {
 		return
 	}
 	l.freeAt = max(l.freeAt, now-seconds(float64(l.Burst)/l.Rate)) + seconds(float64(size)/l.Rate)
+	if l.Pause > 0 && l.freeAt%l.PauseEvery < l.Pause {
+		l.freeAt += l.Pause - l.freeAt%l.PauseEvery
+	}
 	if p.to != nil && l.random.Float64() >= l.Loss {
 		// Without jitter, flows lock into phase with a drop-tail queue, and one of them takes all the drops.
 		l.freeAt += seconds((l.random.Float64() - 0.5) * float64(size) / l.Rate / 10)

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"railyard/endpoint/session"
 	"railyard/test/internal/steergen"
 )
 
@@ -49,18 +48,6 @@ func afterFault(spec steergen.Site, fault railFault, first int) (stall time.Dura
 	rate := ratesAfter(s, settling, window)[0]
 	spec.Loads = []steergen.Load{l}
 	return stall, rate / idealRate(spec)
-}
-
-// transfer returns one put, get or call of a load whose data flows from h.
-func (h *host) transfer(l steergen.Load) func(done func()) {
-	switch l.Kind {
-	case steergen.Puts:
-		return func(done func()) { h.start(session.Put, l.Size, done) }
-	case steergen.Gets:
-		return func(done func()) { h.peer.start(session.Get, l.Size, done) }
-	default:
-		return h.caller("service", l.Size)
-	}
 }
 
 func TestALoneTransferSettlesOnWhatIsLeftOfEightRails(t *testing.T) {
