@@ -3,6 +3,7 @@ package actors
 import (
 	"net"
 	"net/netip"
+	"strconv"
 	"strings"
 
 	"railyard/internal/base/cause"
@@ -73,7 +74,7 @@ func (c *Config) exposure() string {
 
 // beyondLoopback reports whether an address is one on a network. That of a custom transport may be a mere name or path instead.
 func beyondLoopback(address string) bool {
-	host, _, noPort := net.SplitHostPort(address)
+	host, port, noPort := net.SplitHostPort(address)
 	if noPort != nil {
 		host = address
 		if i := strings.LastIndexByte(address, ':'); i > strings.IndexByte(address, '/') && strings.Contains(address, "/") {
@@ -87,5 +88,6 @@ func beyondLoopback(address string) bool {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return !ip.IsLoopback()
 	}
-	return noPort == nil && !strings.EqualFold(host, "localhost")
+	_, noNumber := strconv.ParseUint(port, 10, 16) // as in "shm:"
+	return noNumber == nil && !strings.EqualFold(host, "localhost")
 }

@@ -24,7 +24,8 @@ func TestOnlyLoopbackNeedsNoCredentials(t *testing.T) {
 	require.Equal(t, railtest.KindPipe, inProcess)
 	custom := func(address string) rail.Binding { return rail.Binding{Kind: "custom", Address: address} }
 	for _, b := range []rail.Binding{rail.TCP("127.0.0.1:1"), rail.TCP("127.7.7.7"), rail.TCP("localhost:1"), rail.TCP("[::1]:1"),
-		rail.TCP("127.0.0.0/8:1"), rail.TCP("127.0.0.0/8"), custom("/run/app.sock"), custom("localhost:1"), {Kind: inProcess, Address: "10.0.0.1:1"}} {
+		rail.TCP("127.0.0.0/8:1"), rail.TCP("127.0.0.0/8"), custom("/run/app.sock"), custom("shm:"),
+		custom("localhost:1"), {Kind: inProcess, Address: "10.0.0.1:1"}} {
 		assert.NoError(t, (&Config{Rails: []rail.Binding{b}}).checkCredentials(), b)
 	}
 	local := rail.TCP("127.0.0.1:0")
