@@ -57,15 +57,20 @@ func (r *roster) noteGivenUp(now time.Time, answer *clusterpb.Signal) {
 	}
 	for _, address := range answer.GetSilent() {
 		if p := r.peers[address]; p != nil {
+			if now.Sub(p.givenUp) >= r.cfg.silentAfter() {
+				p.givenUpSince = now
+			}
 			p.givenUp = now
 		}
 	}
 }
 
 // keepsOut reports whether a silent member keeps this one from a cluster that has gone on without both. Only a quorum removes members
-// otherwise, so this one would be stranded for good if most of its list had been replaced while it was away.
+// otherwise, so this one would be stranded for good if most of its list had been replaced while it was away. It waits for Timeout,
+// because all are silent in the first moment of a repair.
 func (r *roster) keepsOut(now time.Time, p *peer) bool {
-	return r.stranded && r.reached(now) >= r.cfg.Quorum && now.Sub(p.givenUp) < r.cfg.silentAfter()
+	givenUp := now.Sub(p.givenUp) < r.cfg.silentAfter() && now.Sub(p.givenUpSince) >= r.cfg.Timeout
+	return givenUp && r.stranded && r.reached(now) >= r.cfg.Quorum
 }
 
 // checkSide keeps a client from removing members unless it has been on the side that goes on for a while. Stranded ones answer it too.
