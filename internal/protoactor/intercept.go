@@ -83,7 +83,7 @@ func Intercept(p *actor.ActorProcess, create func(*actor.ActorProcess) Hooks) (h
 		return c.tap().context.hooks, false
 	}
 	_, guarded := c.(*marked)
-	if guarded {
+	if _, hooksDue := c.(*tracked); guarded || hooksDue {
 		c = plainContext(wordsOf(&c).data)
 	}
 	l := &probed().context
@@ -268,5 +268,5 @@ func invokerIn(v reflect.Value, depth int) (found *actor.MessageInvoker) {
 // isContext reports whether an invoker is an actor's context, under any methods.
 func isContext(invoker actor.MessageInvoker) bool {
 	methods := wordsOf(&invoker).methods
-	return methods == hookedMethods || methods == markedMethods || methods == probed().context.methods
+	return methods == hookedMethods || methods == markedMethods || methods == trackedMethods || methods == probed().context.methods
 }

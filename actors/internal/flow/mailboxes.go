@@ -1,5 +1,11 @@
 package flow
 
+import (
+	"github.com/asynkron/protoactor-go/actor"
+
+	"railyard/internal/protoactor/local"
+)
+
 // Unhandled is what one process has yet to do with the one-way messages of peers.
 type Unhandled struct {
 	// Actor is the process's id.
@@ -64,4 +70,20 @@ func (u Unhandled) Abandon() (peers []string) {
 		l.to.origins.Clear()
 	}
 	return peers
+}
+
+// OriginsOf returns those of an actor's messages, or nil if no peer has lately sent it any.
+func (t *Table) OriginsOf(id string, p *actor.ActorProcess) *local.Origins {
+	t.mu.Lock()
+	l := t.byID[id]
+	t.mu.Unlock()
+	if l == nil {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.to == nil || l.to.actor != p {
+		return nil
+	}
+	return l.to.origins
 }

@@ -109,18 +109,30 @@ func (o *Origins) OneWay(n int) (peers []string, behind int) {
 	return peers, behind
 }
 
-// TrackOrigins gives an actor hooks, which report what it leaves in its mailbox when it stops. routed means that the messages come through
-// a router. It reports false if the actor is still being spawned.
-func TrackOrigins(p *actor.ActorProcess, o *Origins, routed bool) bool {
-	switch l := follow(p); {
-	case l == nil:
-		return !protoactor.Hookable(p)
-	case routed:
-		l.routed.Store(o)
-	default:
-		l.direct.Store(o)
+// TrackStop makes an actor report what it leaves in its mailbox when it stops. It reports false if the actor is still being spawned.
+func TrackStop(p *actor.ActorProcess) bool {
+	if protoactor.MailboxOf(p).Spawning() {
+		return false
+	}
+	protoactor.HookAtStop(p)
+	if protoactor.Stopping(p) { // its mailbox may have taken the Stop already
+		follow(p)
 	}
 	return true
+}
+
+// TrackRoutee is TrackStop for an actor that gets messages through a router, which has those origins.
+func TrackRoutee(p *actor.ActorProcess, router *Origins) {
+	if l := follow(p); l != nil {
+		l.routed.Store(router)
+	}
+}
+
+// findOrigins is called before the actor stops, since its node forgets it soon after.
+func (l *Life) findOrigins() {
+	if o := Incidents.OriginsOf(l.System, l.Self.Id, l.process); o != nil {
+		l.direct = o
+	}
 }
 
 // leave reports a message that the actor has left in its mailbox, which protoactor would discard silently.
@@ -129,7 +141,8 @@ func (l *Life) leave(message any) {
 	case *actor.PoisonPill, *actor.ReceiveTimeout: // they are moot
 		return
 	}
-	peer, remote := l.direct.Load().Sender(message)
+	l.findOrigins() // the first message from a peer may have come since
+	peer, remote := l.direct.Sender(message)
 	if !remote {
 		peer, remote = l.routed.Load().Sender(message)
 	}

@@ -1,6 +1,7 @@
 package local
 
 import (
+	"strings"
 	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -18,6 +19,16 @@ func (l *Life) reportPanic(value any) {
 	}
 	l.panics.repeated = false
 	l.panics.reported.Store(true)
+}
+
+// IsChild reports whether the actor with that id may have a parent, which would supervise it in another goroutine.
+func IsChild(id string) bool { return strings.Contains(id, "/") }
+
+// TracePanics gives hooks to an actor whose panics would otherwise lose their stack.
+func TracePanics(id string, process actor.Process) {
+	if IsChild(id) {
+		follow(process)
+	}
 }
 
 // PanicReported follows a supervisor's decision, and reports whether Incidents has had the panic. It gives the actor hooks for the next
