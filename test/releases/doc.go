@@ -4,10 +4,9 @@
 //
 //	go run ./test/releases --seeds 500
 //	go run ./test/releases --from 17 --seeds 1 -v --trace
-//	go run ./test/releases --subject v0.5.0
-//	go run ./test/releases --releases v0.2.0,v0.11.0
+//	go run ./test/releases --subject v0.12.0
 //
-// Earlier releases, from v0.2.0 on, take part in two ways. In three programs of ten they are peers, whose own sends are not judged. In one
+// Releases from v0.12.0 on take part in two ways. In three programs of ten they are peers, whose own sends are not judged. In one
 // of ten, which has no faults, each group of flows may take at most half as long again as on the release alone, plus a second. The seed
 // picks the release, among those of --releases. Only the releases that the selected programs need are compiled.
 //
@@ -19,7 +18,7 @@
 // It prints the figures of each cell.
 //
 //	go run ./test/releases --table . --short
-//	go run ./test/releases --table . --against v0.11.0
+//	go run ./test/releases --table . --against v0.12.0
 //	go run ./test/releases --table 'server/killed/runs-on$' --trace
 //
 // A cell's name is shape/trouble/end, which /documents, or /blip and /after-restart or /after-outage may follow:
@@ -35,7 +34,6 @@
 //   - With documents, each message has at least 48 KiB, and takes 25 ms for each megabyte to decode. Just before the trouble and its own
 //     Shutdown, the central node also exchanges documents with a spawned actor, a member of a group, and an actor that puts notify.
 //     A worker must process what had reached its host, no send may pause for a decoder, and no notification may pass its document.
-//     These cells need v0.4.0 or later.
 //
 // In each cell a bystander watches the central node, and three newcomers connect late. All four call, post, put, dial streams and shut
 // down. Their results, the time to Terminated and the warnings are judged too.

@@ -129,15 +129,27 @@ func (s sample) sendAgain(offered, failed time.Duration) {
 	m.Arrived, m.Started, m.Done, m.Receptions, m.Failed, m.Returned = 0, 0, 0, 0, failed, failed+1
 }
 
+// leaveMailbox has node 0 shut down while its actor is stuck in the second message.
+func (s sample) leaveMailbox(gone time.Duration, lost int, result string) {
+	s.Program.Nodes[0].Fate = program.ShutsDown
+	s.History.Nodes[0] = history.Node{Leaving: 3 * sec, Gone: gone, Lost: lost, Error: result}
+	s.second().Done = 0
+}
+
 func TestEachBreachIsFoundAndEachCauseIsAllowed(t *testing.T) {
 	for name, k := range map[string]struct {
 		change func(sample)
 		want   Fault
 	}{
-		"all goes well": {func(sample) {}, ""},
-		"twice":         {func(s sample) { s.first().Receptions = 2 }, Corrupts},
-		"damaged":       {func(s sample) { s.first().Damaged = true }, Corrupts},
-		"out of order":  {func(s sample) { deliver(s.first(), 3*sec) }, Corrupts},
+		"a mailbox is left in silence": {func(s sample) { s.leaveMailbox(10*sec, 1, "") }, Conceals},
+		"it is left without a count":   {func(s sample) { s.leaveMailbox(10*sec, 0, "not handled") }, Vanishes},
+		"it is left too soon":          {func(s sample) { s.leaveMailbox(4*sec, 1, "not handled") }, Abandons},
+		"a stuck mailbox is reported":  {func(s sample) { s.leaveMailbox(10*sec, 1, "not handled") }, ""},
+		"an open stream has an EOF":    {func(s sample) { s.second().EOF = 3 * sec }, Deceives},
+		"all goes well":                {func(sample) {}, ""},
+		"twice":                        {func(s sample) { s.first().Receptions = 2 }, Corrupts},
+		"damaged":                      {func(s sample) { s.first().Damaged = true }, Corrupts},
+		"out of order":                 {func(s sample) { deliver(s.first(), 3*sec) }, Corrupts},
 		"silent loss": {func(s sample) {
 			s.lose(0)
 			s.cut(program.AllRails, 200*sec)
