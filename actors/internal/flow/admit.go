@@ -16,7 +16,7 @@ func (t *Table) Admit(from *endpoint.Endpoint, of []*session.Delivery, messages 
 	a := t.account(from, target)
 	l := t.lockInlet(a, target.S)
 	to, due := l.to, l.take(a, of, decoded)
-	to.origins.Add(a.in.address, messages, t.node.IsFuture)
+	l.origins.add(a.in.address, messages, t.node.IsFuture)
 	var done refunds
 	if !to.prompt {
 		for i, d := range of {

@@ -24,7 +24,8 @@ type Inlet struct {
 	taken   int64
 	recent  charges
 	inline  [1]charge // the first backing array of recent
-	lagging *lagging  // nil unless the recipient is a router
+	origins origins
+	lagging *lagging // nil unless the recipient is a router
 	crowd   *checkpoint
 	queries *queries
 	listed  bool // in Table.busy
@@ -156,9 +157,9 @@ func (l *Inlet) processed() int64 { return l.taken - int64(min(l.charged().count
 func (l *Inlet) poll(done refunds) (_ refunds, busy bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	defer l.trimOrigins()
 	if g := l.lagging; g != nil {
 		done = l.answerQueries(l.settleRouter(done))
+		l.trimOrigins()
 		l.listed = len(l.recent.all())+len(g.all()) > 0 || l.queries != nil
 		return done, l.listed
 	}
@@ -174,27 +175,12 @@ func (l *Inlet) poll(done refunds) (_ refunds, busy bool) {
 		l.crowd = &checkpoint{placed: l.placed.Load(), ahead: int64(l.to.unprocessed()) + 1, at: l.to.position()}
 	}
 	done = l.answerQueries(l.recent.settle(pending, done))
+	l.trimOrigins()
 	l.listed = len(l.recent.all()) > 0 || l.queries != nil
 	if !l.listed {
 		l.crowd = nil
 	}
 	return done, l.listed
-}
-
-// trimOrigins forgets the senders of the messages that have been settled. A stopped actor's are settled before it has reported them, and
-// so stay. Called with the lock held.
-func (l *Inlet) trimOrigins() {
-	if l.to != nil && (l.to.actor == nil || !l.to.gone()) {
-		l.to.origins.Keep(l.chargedCount())
-	}
-}
-
-// chargedCount is charged for the count alone, which is needed often.
-func (l *Inlet) chargedCount() int {
-	if l.lagging != nil {
-		return l.recent.count + l.lagging.count
-	}
-	return l.recent.count
 }
 
 // retire releases the process if the inlet is empty, and the process is gone or has had no messages for a while. It reports whether the
@@ -210,7 +196,7 @@ func (l *Inlet) retire(age int) bool {
 		return false
 	}
 	if !l.to.gone() {
-		l.to.origins.Clear()
+		l.origins = origins{}
 	}
 	l.to, l.relay, l.lagging, l.recent, l.inline[0] = nil, nil, nil, charges{}, charge{}
 	return true

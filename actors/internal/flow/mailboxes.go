@@ -37,7 +37,7 @@ func (t *Table) Unhandled() (list []Unhandled) {
 	for _, l := range t.holding() {
 		l.mu.Lock()
 		if l.to != nil {
-			if peers, behind := l.to.origins.OneWay(int(l.taken - l.processed())); len(peers) > 0 {
+			if peers, behind := l.origins.oneWay(int(l.taken - l.processed())); len(peers) > 0 {
 				list = append(list, Unhandled{l.to.id, l, l.taken - int64(behind)})
 			}
 		}
@@ -66,14 +66,14 @@ func (u Unhandled) Abandon() (peers []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.to != nil {
-		peers, _ = l.to.origins.OneWay(int(l.taken - l.processed()))
-		l.to.origins.Clear()
+		peers, _ = l.origins.oneWay(int(l.taken - l.processed()))
+		l.origins = origins{}
 	}
 	return peers
 }
 
 // OriginsOf returns those of an actor's messages, or nil if no peer has lately sent it any.
-func (t *Table) OriginsOf(id string, p *actor.ActorProcess) *local.Origins {
+func (t *Table) OriginsOf(id string, p *actor.ActorProcess) local.Origins {
 	t.mu.Lock()
 	l := t.byID[id]
 	t.mu.Unlock()
@@ -85,5 +85,5 @@ func (t *Table) OriginsOf(id string, p *actor.ActorProcess) *local.Origins {
 	if l.to == nil || l.to.actor != p {
 		return nil
 	}
-	return l.to.origins
+	return l
 }

@@ -11,7 +11,7 @@ type Recorder interface {
 	// Left is called for each one-way message of a peer that the actor has left in its mailbox when it stopped.
 	Left(system *actor.ActorSystem, id, peer string)
 	// OriginsOf returns those of the messages that peers have sent to an actor, or nil.
-	OriginsOf(system *actor.ActorSystem, id string, p *actor.ActorProcess) *Origins
+	OriginsOf(system *actor.ActorSystem, id string, p *actor.ActorProcess) Origins
 }
 
 // Incidents is set by package actors when it is initialized.
@@ -23,4 +23,4 @@ func (unrecorded) Panicked(*actor.ActorSystem, string, any) {}
 func (unrecorded) Shed(*actor.ActorSystem, string)          {}
 func (unrecorded) Left(*actor.ActorSystem, string, string)  {}
 
-func (unrecorded) OriginsOf(*actor.ActorSystem, string, *actor.ActorProcess) *Origins { return nil }
+func (unrecorded) OriginsOf(*actor.ActorSystem, string, *actor.ActorProcess) Origins { return nil }
