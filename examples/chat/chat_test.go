@@ -162,3 +162,11 @@ func TestWhatOthersTypeStaysText(t *testing.T) {
 	(&terminal{out: &out}).print("%s: %s", "Åda\x1b[2J", "hello\r\nhost: goodbye")
 	require.Equal(t, `Åda\x1b[2J: hello\r\nhost: goodbye`+"\n", out.String())
 }
+
+func TestOtherScriptsAreShownAsTyped(t *testing.T) {
+	for _, text := range []string{"東京\u3000大阪", "می\u200cخواهم", "👩\u200d💻", "oui\u00a0!", "a\tb"} {
+		var out strings.Builder
+		(&terminal{out: &out}).print("%s", text)
+		require.Equal(t, text+"\n", out.String())
+	}
+}

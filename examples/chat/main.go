@@ -18,6 +18,7 @@ import (
 	"net/netip"
 	"os"
 	"os/signal"
+	"regexp"
 	"sync"
 	"syscall"
 	"time"
@@ -131,8 +132,11 @@ type terminal struct {
 func (t *terminal) print(format string, args ...any) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	fmt.Fprintln(t.out, escape.Text(fmt.Sprintf(format, args...))) // what others type must not act on this terminal
+	fmt.Fprintln(t.out, controls.ReplaceAllStringFunc(fmt.Sprintf(format, args...), escape.Text))
 }
+
+// controls matches what would act on this terminal if others typed it. Tabs, other spaces and joiners are part of ordinary text.
+var controls = regexp.MustCompile(`[\x00-\x08\x0a-\x1f\x7f-\x9f\x{2028}-\x{202e}\x{2066}-\x{2069}\x{fffd}]`)
 
 // lines reads until there is no more, or ctx ends.
 func lines(ctx context.Context, in io.Reader) <-chan string {
