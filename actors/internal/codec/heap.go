@@ -29,10 +29,10 @@ type samples [sampleBits + 1]atomic.Uint64
 
 var samplesByType = perType[*samples]{compute: func(reflect.Type) *samples { return new(samples) }}
 
-// Heap returns the memory of a message that was decoded from that many bytes, and that no actor has yet. It is 0 for plain bytes.
+// Heap returns the memory of a message that was decoded from that many bytes, and that no actor has yet.
 func (m *Meter) Heap(message any, encoded int) uint64 {
-	if _, raw := message.([]byte); raw {
-		return 0
+	if plain, ok := message.([]byte); ok { // a serializer may have decompressed it
+		return mem.Allocated(len(plain))
 	}
 	if encoded >= sampleBytes {
 		return measure(message)
@@ -86,8 +86,9 @@ func (s *scale) behind(v reflect.Value, public bool) (heap uint64) {
 	case reflect.Array:
 		return s.elements(v, public)
 	case reflect.Slice:
-		if v.Cap() > 0 && s.isNew(v) {
-			return mem.Allocated(v.Cap()*int(v.Type().Elem().Size())) + s.elements(v, public)
+		// Appending at most doubles a slice. Any further capacity is that of a larger array, of which a decoder hands out many parts.
+		if size := min(v.Cap(), 2*v.Len()); size > 0 && s.isNew(v) {
+			return mem.Allocated(size*int(v.Type().Elem().Size())) + s.elements(v, public)
 		}
 	case reflect.Map:
 		if !v.IsNil() && s.isNew(v) {
