@@ -24,9 +24,10 @@ func badReply(reason string) error { return rma.Unknown(fmt.Errorf("%w: %s", Err
 
 // ReplyError is the error of a call that the actor answered with an error, as in ctx.Respond(err).
 //
-// A local actor's error arrives as it is, and so does one that is a protobuf message or is in both nodes' [Config.JSONTypes]. Any other
-// arrives as the first 4 KiB of its text. It still matches the sentinels that both nodes have in [Config.Errors], and always
-// rma.ErrOutcomeUnknown, context.Canceled and context.DeadlineExceeded. It never matches [ErrOverloaded].
+// A local actor's error arrives as it is, and so does one that is a protobuf message or is in both nodes' [Config.JSONTypes]. Any other,
+// and a value that JSON would change, arrives as the first 4 KiB of its text. It still matches the sentinels that both nodes have in
+// [Config.Errors], and always rma.ErrOutcomeUnknown, context.Canceled and context.DeadlineExceeded.
+// It never matches [ErrOverloaded].
 type ReplyError struct {
 	// Err is the actor's error.
 	Err error
@@ -174,8 +175,8 @@ func (s failureSerializer) Encode(message any) ([]byte, error) {
 		Builtin: matching(f.kind.sentinels()), Registered: matching(s.sentinels), Type: s.json.NameOf(f.err)}
 	if w.Type != "" {
 		var err error
-		if w.Value, err = codec.MarshalJSON(f.err); err != nil {
-			return nil, fmt.Errorf("encoding an error of type %q: %w", w.Type, err)
+		if w.Value, err = codec.MarshalJSON(f.err); err != nil { // the caller must still learn that the actor has answered
+			w.Type, w.Value = "", nil
 		}
 	}
 	return json.Marshal(w)

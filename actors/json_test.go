@@ -118,6 +118,17 @@ func TestValueThatJSONWouldChangeIsNotSent(t *testing.T) {
 	})
 }
 
+func TestErrorThatJSONWouldChangeArrivesAsText(t *testing.T) {
+	onCluster(t, 2, func(c *actors.Config) {
+		c.JSONTypes = map[string]any{"wrapping": &wrappingError{}}
+	}, func(t *testing.T, c *actorstest.Cluster) {
+		failing := serving(c.Node(1), func(c actor.Context, _ []byte) { c.Respond(&wrappingError{Key: "caf\xe9"}) })
+		_, err := c.Node(0).Ask(within(t, time.Second), copyOf(failing), marked)
+		require.ErrorContains(t, err, "the actor answered: key caf")
+		require.NotErrorAs(t, err, new(*wrappingError))
+	})
+}
+
 func TestUnknownJSONTypeIsRefusedAndCounted(t *testing.T) {
 	started := 0
 	onCluster(t, 2, func(c *actors.Config) {
