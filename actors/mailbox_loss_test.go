@@ -99,6 +99,36 @@ func TestStuckActorCostsShutdownOneWait(t *testing.T) {
 	})
 }
 
+func TestShutdownDoesNotWaitForLocalWork(t *testing.T) {
+	for _, jobs := range []int{1, 10} {
+		for kind, props := range kindsOfActors(func(c actor.Context) {
+			switch m := c.Message().(type) {
+			case []byte:
+				for range jobs * int(m[0]) {
+					c.Send(c.Self(), 20*time.Second)
+				}
+			case time.Duration:
+				time.Sleep(m)
+			}
+		}) {
+			if kind == "bounded" || kind == "pool" { // these cannot be looked into
+				continue
+			}
+			onCluster(t, 2, nil, func(t *testing.T, c *actorstest.Cluster) {
+				to := copyOf(c.Node(0).System.Root.Spawn(props))
+				for i := range 10 {
+					require.NoError(t, c.Node(1).Send(t.Context(), to, []byte{byte(i / 9)}))
+				}
+				time.Sleep(time.Second)
+				began := time.Now()
+				require.NoError(t, c.Node(0).Shutdown(within(t, 10*time.Second)), kind)
+				require.Less(t, time.Since(began), time.Second, kind)
+				time.Sleep(time.Hour)
+			})
+		}
+	}
+}
+
 func TestHandlerThatCallsShutdownIsNoLoss(t *testing.T) {
 	results := make(chan error, 1)
 	var handled atomic.Int64

@@ -61,8 +61,8 @@ func (w *mailboxWait) abandon(left []flow.Unhandled) error {
 	n, total, callers := w.node, 0, w.mayBeCallers(len(left))
 	var actors []string
 	for _, u := range left {
-		peers := u.Abandon()
-		if callers && len(peers) == u.Remaining() {
+		peers, only := u.Abandon()
+		if callers && only {
 			peers = peers[min(len(peers), 1):]
 		}
 		if len(peers) == 0 {

@@ -31,6 +31,7 @@ type Inbox struct {
 	// Owner: mu.
 	system, user []any
 	posted       int64 // user messages, in total
+	remoteEnd    int64 // posted, after the last message of PostRemote
 	idle         bool
 
 	// Owner: the goroutine that runs; while the mailbox is idle, mu.
@@ -97,32 +98,44 @@ func (b *Inbox) Idle() bool {
 
 // PostUserMessage implements actor.Mailbox.
 func (b *Inbox) PostUserMessage(message any) {
-	if b.Post([]any{message}) {
+	if b.post([]any{message}, false) {
 		b.Start()
 	}
 }
 
-// Post queues messages. It reports whether the mailbox was idle, in which case the caller must call Start.
-func (b *Inbox) Post(messages []any) (start bool) {
+// PostRemote queues a peer's messages. It reports whether the mailbox was idle, in which case the caller must call Start.
+func (b *Inbox) PostRemote(messages []any) (start bool) { return b.post(messages, true) }
+
+// remoteLeft returns an upper bound of the unprocessed messages up to the last of those.
+func (b *Inbox) remoteLeft() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return int(b.remoteEnd - b.processed.Load())
+}
+
+func (b *Inbox) post(messages []any, remote bool) (start bool) {
 	from := 0
 	for i, m := range messages {
 		if e, ok := m.(*actor.MessageEnvelope); ok {
 			m = e.Message
 		}
 		if batch, ok := m.(actor.MessageBatch); ok { // as in protoactor's mailboxes, a batch follows its contents
-			start = b.queue(messages[from:i]) || start
-			start = b.Post(batch.GetMessages()) || start
+			start = b.queue(messages[from:i], remote) || start
+			start = b.post(batch.GetMessages(), remote) || start
 			from = i
 		}
 	}
-	return b.queue(messages[from:]) || start
+	return b.queue(messages[from:], remote) || start
 }
 
-func (b *Inbox) queue(messages []any) (start bool) {
+func (b *Inbox) queue(messages []any, remote bool) (start bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.user = append(b.user, messages...)
 	b.posted += int64(len(messages))
+	if remote {
+		b.remoteEnd = b.posted
+	}
 	start = b.idle && !b.suspended
 	b.idle = b.idle && !start
 	return start

@@ -3,6 +3,7 @@ package flow
 import (
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/internal/protoactor"
 	"railyard/internal/protoactor/local"
 )
 
@@ -15,8 +16,16 @@ type Unhandled struct {
 	last  int64 // Inlet.taken, after the last of those messages
 }
 
-// Progress holds how many messages each process that has any from peers had processed at some time.
-type Progress map[*Inlet]int64
+// Progress holds how far each process that has messages from peers had got at some time.
+type Progress map[*Inlet]progress
+
+type progress struct {
+	processed int64
+	at        protoactor.Position // which local messages move too
+}
+
+// progress is called with the lock held.
+func (l *Inlet) progress() progress { return progress{l.processed(), l.to.position()} }
 
 // Progress takes note of that now.
 func (t *Table) Progress() Progress {
@@ -24,7 +33,7 @@ func (t *Table) Progress() Progress {
 	for _, l := range t.holding() {
 		l.mu.Lock()
 		if l.to != nil {
-			p[l] = l.processed()
+			p[l] = l.progress()
 		}
 		l.mu.Unlock()
 	}
@@ -50,26 +59,57 @@ func (t *Table) Unhandled() (list []Unhandled) {
 func (t *Table) Poll() { t.poll() }
 
 // Remaining returns an upper bound of the messages up to the last one-way message, including one that is being handled.
-func (u Unhandled) Remaining() int { return u.inlet.remainingUpTo(u.last) }
-
-// Moved reports whether the process has got further than p says, or is not in it, and updates p.
-func (u Unhandled) Moved(p Progress) bool {
-	before, known := p[u.inlet]
-	now := u.last - int64(u.Remaining())
-	p[u.inlet] = max(before, now)
-	return !known || now > before
-}
-
-// Abandon returns the peers of the remaining one-way messages, oldest first. The caller reports them, so their actor's stop does not.
-func (u Unhandled) Abandon() (peers []string) {
+func (u Unhandled) Remaining() int {
 	l := u.inlet
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.to != nil {
-		peers, _ = l.origins.oneWay(int(l.taken - l.processed()))
-		l.origins = origins{}
+	if l.to == nil {
+		return 0
 	}
-	return peers
+	n := int(u.last - l.processed())
+	if n <= 0 || l.taken > l.placed.Load() || l.to.actor == nil {
+		return n
+	}
+	// That counts local messages too, which may all be behind those of peers.
+	remote := func(message any) bool {
+		_, ok := l.origins.sender(message)
+		return ok
+	}
+	switch box := l.to.Inbox(); {
+	case box != nil && l.to.prompt && protoactor.SendsPlainly(l.table.node.System.Root):
+		return min(n, box.remoteLeft())
+	case l.to.box.MayHold(remote):
+		return n
+	case l.to.box.MayBeHandling(remote):
+		return 1
+	}
+	return 0
+}
+
+// Moved reports whether the process has got further than p says, or is not in it, and updates p.
+func (u Unhandled) Moved(p Progress) bool {
+	l := u.inlet
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	before, known := p[l]
+	if l.to == nil {
+		return true
+	}
+	now := l.progress()
+	now.processed = max(now.processed, before.processed)
+	p[l] = now
+	return !known || now != before
+}
+
+// Abandon returns the peers of the remaining one-way messages, oldest first, and whether only such messages remain. The caller reports
+// them, so their actor's stop does not.
+func (u Unhandled) Abandon() (peers []string, only bool) {
+	l, remaining := u.inlet, max(u.Remaining(), 0)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	peers, _ = l.origins.oneWay(remaining + int(l.taken-u.last))
+	l.origins = origins{}
+	return peers, len(peers) == remaining
 }
 
 // OriginsOf returns those of an actor's messages, or nil if no peer has lately sent it any.

@@ -90,7 +90,10 @@ func (o *origins) oneWay(n int) (peers []string, behind int) {
 func (l *Inlet) Sender(message any) (peer string, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	o := &l.origins
+	return l.origins.sender(message)
+}
+
+func (o *origins) sender(message any) (peer string, ok bool) {
 	if o.index == nil {
 		o.index = &originIndex{peers: make(map[uintptr]*string)}
 	}
