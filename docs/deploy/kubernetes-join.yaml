@@ -28,7 +28,7 @@ spec:
   ports:
     - {name: rails, port: 7400}
 ---
-# A Deployment would start a pod while the old one is still leaving, and a Quorum of 2 is too low for four members.
+# A Deployment would start a pod while the old one is still leaving.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
