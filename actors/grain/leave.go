@@ -8,20 +8,21 @@ import (
 	"github.com/asynkron/protoactor-go/cluster"
 	"go.uber.org/zap"
 
+	"railyard/actors"
 	"railyard/internal/base/cause"
 	"railyard/rma"
 )
 
 // This file has a member's wait for its grains as it leaves.
 
-// leaveLimit is the most time for a grain to get idle, and 10 s more for its mailbox and clean-up.
+// leaveLimit is the most time for a grain to get idle, and 10 s more for its last handler and clean-up.
 const leaveLimit = awaitLimit + 10*time.Second
 
 // budget is the time that a leave has, from its beginning.
 type budget struct {
 	// The grains have idle to get idle, and stop to stop. The members then have tell to take a fence around those that have not.
 	idle, stop, tell time.Duration
-	// grace is how long such a fence outlasts the node. It is 0 for a leave without fences.
+	// grace is how long such a fence outlasts the node's sessions. It is 0 for a leave without fences.
 	grace time.Duration
 }
 
@@ -61,21 +62,23 @@ func (p grainsFirst) Shutdown(graceful bool) error {
 func (l *lookup) Shutdown() { l.depart(fullBudget) }
 
 // HandOver implements nodeapi.Lookup.
-func (l *lookup) HandOver(ctx context.Context, grace time.Duration) {
-	b := fullBudget
+func (l *lookup) HandOver(ctx context.Context, grace time.Duration) (goodbye bool) {
+	// After its sessions have ended, the node cannot renew a fence, but still waits for a stuck grain's mailbox.
+	b, last := fullBudget, actors.DefaultShutdownWait
 	if deadline, limited := ctx.Deadline(); limited {
 		left := time.Until(deadline)
 		b = budget{idle: min(b.idle, left/2), stop: min(b.stop, left/5*4), tell: min(b.tell, left/20)}
+		last = min(last, max(left-b.stop, 0))
 	}
-	b.grace = grace
+	b.grace = last + grace
 	l.graceful.Store(true)
-	l.depart(b)
+	return l.depart(b)
 }
 
-// depart returns when the member may say goodbye. Of several calls, that with the least time decides.
-func (l *lookup) depart(b budget) {
+// depart returns when the member may say goodbye, or has to go without. Of several calls, that with the least time decides.
+func (l *lookup) depart(b budget) (goodbye bool) {
 	if l.placement == nil || l.hasDeparted() {
-		return
+		return true
 	}
 	root, stopped := l.cluster.ActorSystem.Root, make(chan struct{})
 	defer l.departing.Do(func() {
@@ -86,20 +89,21 @@ func (l *lookup) depart(b budget) {
 	for brief, stop := time.After(briefAwaitLimit), time.After(b.stop); ; {
 		select {
 		case <-stopped:
-			return
+			return true
 		case <-l.departed:
-			return
+			return true
 		case <-l.node.Done():
-			return
+			return true
 		case <-brief: // the cluster's Shutdown begins before it shows whether it is graceful
 			if !l.graceful.Load() {
 				root.Send(l.placement, haste{})
 			}
 		case <-stop:
 			// Without a fence, a goodbye would start those grains elsewhere at once. Silence gives them the time of a crashed member's.
-			if b.grace > 0 && l.fenceOff(b, stopped) || b.stop == leaveLimit {
+			goodbye = b.grace == 0 || l.fenceOff(b, stopped)
+			if goodbye || b.stop == leaveLimit {
 				l.hooks.Log.Warn("grains are still running as this member leaves, and may start elsewhere", zap.Duration("waited", b.stop))
-				return
+				return goodbye
 			}
 		}
 	}

@@ -118,6 +118,8 @@ func (s *service) serve(c actor.Context, request string) {
 		return
 	case "stuck":
 		c.Respond([]byte{})
+		fallthrough
+	case "hang":
 		time.Sleep(s.stuckFor)
 		return
 	case "fail":
