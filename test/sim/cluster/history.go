@@ -50,6 +50,7 @@ var profiles = map[string]profile{
 	"leaves":    {episodes: []func(*world){func(w *world) { w.leaveAmid(w.pick(w.nodes(true), 1)[0]) }}},
 	"restart":   {episodes: []func(*world){(*world).restartAll}},
 	"scaling":   {episodes: []func(*world){(*world).scale}, scaling: true},
+	"shifts":    {episodes: []func(*world){(*world).shift}, scaling: true},
 	"polling":   {episodes: []func(*world){(*world).planned, (*world).mixed, (*world).mixed}, polling: true},
 }
 

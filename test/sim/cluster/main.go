@@ -44,7 +44,7 @@ func main() {
 	seeds := flag.Uint64("seeds", 100, "how many seeds to run")
 	name := flag.String("profile", "",
 		`"planned", "busy", "outages", "cuts", "leaves" or "restart" runs only such episodes; `+
-			`"polling", "site", "scaling", "moves" and "deadlines" change the world`)
+			`"polling", "site", "scaling", "shifts", "moves" and "deadlines" change the world`)
 	disthash := flag.Bool("disthash", false, "use protoactor's lookup")
 	only := flag.String("shape", "", "the busy grains have only the shapes whose names contain this")
 	members := flag.Int("members", 0, "run no seeds, but measure a cluster of this size")

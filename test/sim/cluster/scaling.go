@@ -25,6 +25,18 @@ func (w *world) scale() {
 	}
 }
 
+// shift lets a majority remove the others, and then moves the partition, so that most of that majority is a minority of all.
+func (w *world) shift() {
+	w.resize(w.size)
+	side := w.nodes(true)
+	for range 2 {
+		w.heal()
+		side = w.pick(side, len(side)/2+1)
+		w.partition(side)
+		time.Sleep(w.between(3*timeout, 5*timeout))
+	}
+}
+
 // resize starts members together, and stops them one at a time. No call may fail, unless a member is killed.
 func (w *world) resize(size int) {
 	w.setPlanned(time.Now())
