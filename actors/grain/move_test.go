@@ -453,3 +453,24 @@ func TestThousandsOfGrainsLingerAtOnce(t *testing.T) {
 		require.Equal(f.t, 1, strings.Count(f.warnings.String(), "\n"), f.warnings.String())
 	})
 }
+
+func TestBacklogThatAMoveCutsOffIsCountedAsLost(t *testing.T) {
+	var handled atomic.Uint64
+	onFarm(t, receiving(func(c actor.Context) {
+		if _, ok := c.Message().([]byte); ok {
+			time.Sleep(100 * time.Millisecond)
+			handled.Add(1)
+		}
+	}), func(f *farm) {
+		pid := f.clusters[client].Get(f.ownedBy(2, 1)[0], "kind")
+		for range 120 {
+			f.Node(client).System.Root.Send(pid, []byte("job"))
+		}
+		time.Sleep(100 * time.Millisecond)
+		f.leave(2)
+		lost := f.Node(2).Snapshot().Actors.Lost[snapshot.LostNoActor]
+		require.NotZero(f.t, lost)
+		require.EqualValues(f.t, 120, handled.Load()+lost)
+		require.Contains(f.t, f.warnings.String(), "messages lost")
+	})
+}
