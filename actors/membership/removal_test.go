@@ -180,3 +180,28 @@ func TestAMemberConnectsToAClientOfWhichItIsTold(t *testing.T) {
 		require.True(t, nodeapi.Of(client.System).Connected(member.Address()))
 	})
 }
+
+func TestAClientBesideAMinorityRemovesNobody(t *testing.T) {
+	for answering := 1; answering <= 2; answering++ {
+		a, b, now := pair()
+		lost, client := testRoster("c:1", "C"), testRoster("job:1", "J")
+		client.client, client.cfg.Quorum = true, 2
+		members := []*roster{a, b, lost}
+		for i, m := range members {
+			for _, other := range []*roster{members[(i+1)%3], members[(i+2)%3]} {
+				m.meet(now, other)
+				m.ping(now, other, 0)
+			}
+			client.meet(now, m)
+			client.ping(now, m, 0)
+		}
+		client.settle(now)
+		require.True(t, client.hasQuorum())
+		later := now.Add(client.cfg.silentAfter())
+		for _, m := range members[:answering] {
+			client.peers[m.address].heard = later
+		}
+		client.checkSide(later)
+		require.Equal(t, answering == 1, client.since.Equal(later), "its time on the side that goes on begins anew")
+	}
+}
