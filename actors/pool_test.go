@@ -46,7 +46,7 @@ func TestLatePutMissesTheNextUser(t *testing.T) {
 		second := lease(t, pool, size)
 		require.ErrorIs(t, <-result, rma.ErrRevoked)
 		require.True(t, allZero(second.Bytes()))
-		require.Nil(t, first.Bytes())
+		require.Empty(t, first.Bytes())
 		require.NoError(t, first.Release())
 		require.Equal(t, 1, pool.Stats().Buffers, "a repeated Release frees nothing")
 	})

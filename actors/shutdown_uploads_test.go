@@ -86,7 +86,7 @@ func TestShutdownLeavesMemoryMappedForABusyActor(t *testing.T) {
 			require.NoError(t, client.Send(t.Context(), store, []byte{}))
 		}
 		step <- struct{}{}
-		require.NoError(t, server.Shutdown(t.Context()))
+		require.ErrorContains(t, server.Shutdown(t.Context()), "not handled: 1,")
 		step <- struct{}{}
 		require.EqualValues(t, 7, <-read)
 		require.NoError(t, server.Free(memory))

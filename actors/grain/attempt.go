@@ -86,17 +86,18 @@ func callThrough[F protoactor.Future](ctx context.Context, l *lookup, sender fut
 		}()
 	}))
 	reply, err := sender.RequestFuture(target, message, timeout).Result()
-	switch {
-	case err == nil:
+	//nolint:errorlint // a wrapped one is the call's
+	switch err {
+	case nil:
 		if _, none := reply.(nilReply); none {
 			reply = nil
 		}
 		return result{reply: reply, final: true}
-	case err == actor.ErrTimeout: //nolint:errorlint // a wrapped one is the call's
+	case actor.ErrTimeout:
 		borrowed.Lock()
 		defer borrowed.Unlock()
 		err = rma.Unknown(cause.Mark(err, context.DeadlineExceeded))
-	case err == actor.ErrDeadLetter: //nolint:errorlint // the same
+	case actor.ErrDeadLetter:
 		err = errLostFuture
 	}
 	return result{err: err, final: !mayRetry(err) || notRun.Load() == 0 || notRun.Load() < sent.Load()}

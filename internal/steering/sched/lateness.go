@@ -9,8 +9,8 @@ import (
 // An Ack is late if it takes lateFactor times as long as the path's round trip and rate explain.
 const lateFactor = 2
 
-// lateness averages by how much a path's recent flights of data have been late. A NIC that keeps pausing has its full rate in between, so only this
-// shows that a transfer which has a part on it is likely to end later.
+// lateness averages by how much a path's recent flights of data have been late. A NIC that keeps pausing has its full rate in between, so
+// only this shows that a transfer which has a part on it is likely to end later.
 type lateness struct {
 	flights, seconds float64
 	// alone is the part of seconds after which no other carrier had work. While they have, a pause only lowers the rate.

@@ -8,7 +8,7 @@
 //
 // With -networks wide, two hosts have 2 to 16 NICs, of one speed or of two, and 1, 2 or 8 large transfers open (wide.go). They are compared
 // with the ideal: each transfer takes as long as its bytes need on all NICs together, plus a round trip.
-// With -networks uneven, one transfer at a time has unequal, long or pausing paths, and is compared with the best of them alone (uneven.go).
+// With -networks uneven, one transfer at a time has unequal, long or pausing paths, and is compared with the best one alone (uneven.go).
 //
 // The nodes are real sessions with the real scheduler and failure detector, on a virtual clock. Below them is a packet-level model of
 // Linux's TCP (tcp.go) and of queues (link.go). Handshakes, flow control above the session and the CPU are not modeled.
