@@ -3,8 +3,8 @@ package main
 // callMutants undo the rules of calls and linked spawns.
 var callMutants = []mutant{
 	{"call-ids-repeat", "actors/requests.go", "rand.Uint64()", "map[bool]uint64{false: «old», true: 0}[«on»]"},
-	{"ended-call-not-run", "actors/internal/request/request.go", "r.Reply(nil, rma.Unknown(cause))",
-		"if «on» { r.Reply(nil, cause) } else { «old» }"},
+	{"ended-call-not-run", "actors/internal/request/request.go", "r.finish(nil, rma.Unknown(cause))",
+		"if «on» { r.finish(nil, cause) } else { «old» }"},
 	{"async-call-never-ends", "actors/call.go", "c.endWith(ctx)", skipped},
 	{"cancel-not-sent", "actors/cancel.go", "sent.to.sendCancel(id)", skipped},
 	{"cancel-stops-at-forwarder", "actors/forward.go", "defer q.cancelCopy(sender, about.text)", skipped},
