@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"embed"
 	"encoding/hex"
 	"errors"
@@ -44,7 +45,7 @@ func (s *Server) handler(scrape http.Handler) http.Handler {
 	mux.Handle("GET /metrics", scrape)
 	if s.cfg.LogLevel != nil {
 		mux.Handle("GET /log", s.cfg.LogLevel)
-		mux.Handle("PUT /log", s.cfg.LogLevel)
+		mux.Handle("PUT /log", withShortBody(s.cfg.LogLevel))
 	}
 	if node, ok := s.cfg.Drainer.(problems.Readiness); ok {
 		mux.Handle("GET "+readyPath, readiness(node))
@@ -56,7 +57,7 @@ func (s *Server) handler(scrape http.Handler) http.Handler {
 			scripts = append(scripts, `"`+p.Name+`"`)
 		}
 		if p.Act != nil {
-			mux.Handle("POST /panel/"+p.Name, act(p))
+			mux.Handle("POST /panel/"+p.Name, withShortBody(act(p)))
 		}
 	}
 	mux.Handle("GET /panels.js", file("panels.js", []byte("export default ["+strings.Join(scripts, ", ")+"];\n")))
@@ -154,18 +155,29 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) {
 }
 
 // errTooLong refuses a command.
-var errTooLong = errors.New("command too long")
+var errTooLong = fmt.Errorf("command too long: the limit is %d bytes", maxCommand)
+
+// withShortBody refuses a request whose body is longer than a command, without reading the rest.
+func withShortBody(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxCommand))
+		if _, tooLong := errors.AsType[*http.MaxBytesError](err); tooLong {
+			err = errTooLong
+		}
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		next.ServeHTTP(w, r)
+	})
+}
 
 // act takes a command for a panel.
 func act(p Panel) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxCommand))
-		if err != nil {
-			err = errTooLong
-		} else {
-			err = p.Act(r.Context(), strings.TrimSpace(string(body)))
-		}
-		if err != nil {
+		body, _ := io.ReadAll(r.Body) // withShortBody has it in memory
+		if err := p.Act(r.Context(), strings.TrimSpace(string(body))); err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}

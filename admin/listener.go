@@ -3,24 +3,27 @@ package admin
 import (
 	"context"
 	"net"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
 )
 
-// requestGrace is how long a new connection is safe from eviction, so that a burst of valid clients does not evict its own members.
+// requestGrace is how long a connection is safe from eviction after its start and after each authorized request, so that a burst of valid
+// clients does not evict its own members.
 const requestGrace = 100 * time.Millisecond
 
-// limitedListener keeps at most maxConnections open. At that limit it closes the oldest connection that has made no authorized request,
-// so that clients without the token cannot occupy them all. If there is none, new connections wait.
+// limitedListener keeps at most maxConnections open. At that limit it closes one that is not serving an authorized request, so that
+// neither idle clients nor those without the token can occupy them all. If there is none, new connections wait.
 type limitedListener struct {
 	net.Listener
 	slots chan struct{}
 	over  chan struct{}
 	once  sync.Once
 
-	mu        sync.Mutex
-	anonymous []*limitedConn // guarded by mu; oldest first
+	mu sync.Mutex
+	// The candidates for eviction, oldest first. An anonymous one has made no authorized request, and an idle one waits for its next.
+	anonymous, idle []*limitedConn
 }
 
 func limited(l net.Listener) net.Listener {
@@ -37,7 +40,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 		_ = inner.Close()
 		return nil, net.ErrClosed
 	}
-	c := &limitedConn{Conn: inner, listener: l, accepted: time.Now()}
+	c := &limitedConn{Conn: inner, listener: l, since: time.Now()}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.anonymous = append(l.anonymous, c)
@@ -48,8 +51,8 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 func (l *limitedListener) takeSlot() bool {
 	for {
 		var retry <-chan time.Time
-		if oldest := l.oldestAnonymous(); oldest != nil && len(l.slots) == cap(l.slots) {
-			if wait := requestGrace - time.Since(oldest.accepted); wait > 0 {
+		if len(l.slots) == cap(l.slots) {
+			if oldest, wait := l.nextToEvict(); wait > 0 {
 				retry = time.After(wait)
 			} else {
 				_ = oldest.Close()
@@ -65,20 +68,36 @@ func (l *limitedListener) takeSlot() bool {
 	}
 }
 
-func (l *limitedListener) oldestAnonymous() *limitedConn {
+// nextToEvict returns the oldest candidate of the more numerous sort, so that neither sort crowds out the other. If wait is positive,
+// nothing may be evicted yet.
+func (l *limitedListener) nextToEvict() (c *limitedConn, wait time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.anonymous) == 0 {
-		return nil
+	candidates := l.anonymous
+	if len(l.idle) > len(candidates) {
+		candidates = l.idle
 	}
-	return l.anonymous[0]
+	if len(candidates) == 0 {
+		return nil, requestGrace
+	}
+	return candidates[0], requestGrace - time.Since(candidates[0].since)
 }
 
-// exempt removes c from the candidates for eviction.
-func (l *limitedListener) exempt(c *limitedConn) {
+// setState moves c to the list of candidates that its new state has, if any.
+func (l *limitedListener) setState(c *limitedConn, state connState) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.anonymous = slices.DeleteFunc(l.anonymous, func(other *limitedConn) bool { return other == c })
+	if c.state == connClosed || state == connIdle && c.state != connServing {
+		return
+	}
+	isC := func(other *limitedConn) bool { return other == c }
+	l.anonymous = slices.DeleteFunc(l.anonymous, isC)
+	l.idle = slices.DeleteFunc(l.idle, isC)
+	c.state = state
+	if state == connIdle {
+		c.since = time.Now()
+		l.idle = append(l.idle, c)
+	}
 }
 
 // Close implements net.Listener.
@@ -87,18 +106,30 @@ func (l *limitedListener) Close() error {
 	return l.Listener.Close()
 }
 
+type connState int
+
+const (
+	connAnonymous connState = iota
+	connServing             // an authorized request
+	connIdle                // after one
+	connClosed
+)
+
 type limitedConn struct {
 	net.Conn
 	listener *limitedListener
-	accepted time.Time
 	once     sync.Once
+
+	// These are guarded by the listener's mu.
+	state connState
+	since time.Time
 }
 
 // Close implements net.Conn.
 func (c *limitedConn) Close() error {
 	err := c.Conn.Close()
 	c.once.Do(func() {
-		c.listener.exempt(c)
+		c.listener.setState(c, connClosed)
 		<-c.listener.slots
 	})
 	return err
@@ -111,9 +142,17 @@ func withConn(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, c)
 }
 
-// markAuthorized protects the connection of a request from eviction.
+// markAuthorized protects the connection of a request from eviction, until it has been answered.
 func markAuthorized(request context.Context) {
 	if c, ok := request.Value(connKey{}).(*limitedConn); ok {
-		c.listener.exempt(c)
+		c.listener.setState(c, connServing)
+	}
+}
+
+// noteState is the server's ConnState.
+func (s *Server) noteState(conn net.Conn, state http.ConnState) {
+	s.silent.note(conn, state)
+	if c, ok := conn.(*limitedConn); ok && state == http.StateIdle {
+		c.listener.setState(c, connIdle)
 	}
 }

@@ -146,7 +146,7 @@ func Start(cfg Config) (*Server, error) {
 		Handler:     s.handler(promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: 2})),
 		BaseContext: func(net.Listener) context.Context { return ctx }, ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second,
 		WriteTimeout: 3 * writeLimit, IdleTimeout: time.Minute, MaxHeaderBytes: maxHeader, ErrorLog: discarded,
-		ConnState: s.silent.note, ConnContext: withConn,
+		ConnState: s.noteState, ConnContext: withConn,
 	}
 	s.running.Go(func() { _ = s.server.Serve(s.listener) }) // it ends with Close, and has nothing else to say
 	return s, nil
