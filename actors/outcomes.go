@@ -7,18 +7,19 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors/internal/nodeapi"
+	"railyard/internal/bridge/groupapi"
 	"railyard/rma"
 )
 
-// countCall records the result of Ask or AskAsync. It leaves out the calls with which package grain finds and calls a grain.
+// countCall records the result of Ask or AskAsync. It leaves out the framework's own calls, and the attempts of a call to a grain.
 func (n *Node) countCall(ctx context.Context, to *actor.PID, err error) {
-	if id := to.GetId(); id != nodeapi.PlacementID && id != nodeapi.ClaimsID && !nodeapi.IsAttempt(ctx) {
-		n.hooks.Outcomes.Count(outcomeOf(err))
+	if id := to.GetId(); id != nodeapi.PlacementID && id != nodeapi.ClaimsID && !groupapi.IsHost(id) && !nodeapi.IsAttempt(ctx) {
+		n.hooks.Outcomes.Count(outcomeOf(ctx, err))
 	}
 }
 
 // outcomeOf classifies the error of a call. A ReplyError comes first, since it may wrap the error of the handler's own call.
-func outcomeOf(err error) nodeapi.Outcome {
+func outcomeOf(ctx context.Context, err error) nodeapi.Outcome {
 	if err == nil {
 		return nodeapi.Answered
 	}
@@ -27,6 +28,9 @@ func outcomeOf(err error) nodeapi.Outcome {
 	}
 	if errors.Is(err, ErrBadReply) {
 		return nodeapi.Answered
+	}
+	if errors.Is(err, context.Canceled) && errors.Is(ctx.Err(), context.Canceled) {
+		return nodeapi.Canceled
 	}
 	if errors.Is(err, rma.ErrOutcomeUnknown) {
 		return nodeapi.Unknown

@@ -51,6 +51,9 @@ func TestReadyFollowsSetupQuorumAndShutdown(t *testing.T) {
 	hooks.SetStatus(snapshot.Cluster{Name: "shop", Quorum: 2, HasQuorum: true})
 	require.Equal(t, "200 ready\n", get(n, "ready"))
 
+	hooks.Unmet.Store(true)
+	require.Equal(t, "503 a member has not answered\n", get(n, "ready"))
+
 	var leaving string
 	require.NoError(t, hooks.Stop.Set(heldLeave{func() { leaving = get(n, "ready") }}))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -99,7 +99,7 @@ groups:
       - alert: RailyardCallsFail
         expr: >-
           sum without (outcome) (increase(railyard_call_outcomes_total{outcome=~"not_run|unknown"}[5m]) > 10)
-          / sum without (outcome) (increase(railyard_call_outcomes_total[5m])) > 0.1
+          / sum without (outcome) (increase(railyard_call_outcomes_total{outcome!="canceled"}[5m])) > 0.1
         for: 2m
         labels: {severity: warning}
         annotations:

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,6 +26,8 @@ type NIC struct {
 	Name, Address string
 	Role          rail.Role
 	Drained       bool
+	// InUse is set for a drained NIC that cannot be unplugged yet, or is the last resort for a peer.
+	InUse bool
 }
 
 // drains holds a node's drained NICs.
@@ -73,6 +76,10 @@ func (m *Manager) NICs() (list []NIC) {
 		if !slices.ContainsFunc(list, func(n NIC) bool { return n.Name == name }) {
 			list = append(list, NIC{Name: name, Drained: true})
 		}
+	}
+	for i, nic := range list {
+		needs := func(e *Endpoint) bool { return e.currentRails().Needs(nic.Name) }
+		list[i].InUse = nic.Drained && slices.ContainsFunc(m.Endpoints(), needs)
 	}
 	return list
 }
@@ -164,13 +171,18 @@ func (m *Manager) announce(kind rail.EventKind, names []string) {
 func (m *Manager) drain(ctx context.Context, names []string, force bool) error {
 	d := railset.NewDrain(names, force)
 	added, err := m.drains.add(names, force, func(drained railset.Drains) error {
+		var peers []string
+		var why string
 		for _, e := range m.Endpoints() {
 			if rails := e.currentRails(); d.Isolates(rails, drained) {
-				return fmt.Errorf("%w to %s%s%s", rail.ErrLastPath, e.address,
-					stackedOn(&rails.Topology().Local, names), rails.DegradedRails())
+				peers = append(peers, e.address)
+				why = cmp.Or(why, stackedOn(&rails.Topology().Local, names)+rails.DegradedRails())
 			}
 		}
-		return nil
+		if len(peers) == 0 {
+			return nil
+		}
+		return fmt.Errorf("%w to %s%s", rail.ErrLastPath, listPeers(peers), why)
 	})
 	if err != nil {
 		return err
@@ -185,6 +197,19 @@ func (m *Manager) drain(ctx context.Context, names []string, force bool) error {
 		m.undrain(added)
 	}
 	return err
+}
+
+// listPeers counts several peers, and names the first few.
+func listPeers(addresses []string) string {
+	const named = 3
+	if len(addresses) == 1 {
+		return addresses[0]
+	}
+	text := fmt.Sprintf("%d peers: %s", len(addresses), strings.Join(addresses[:min(len(addresses), named)], ", "))
+	if len(addresses) > named {
+		text += " and others"
+	}
+	return text
 }
 
 // undrainWait bounds how long undrain waits for the endpoints. It has no context, and its caller may be running in one of their turns.

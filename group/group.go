@@ -49,7 +49,7 @@ type State string
 const (
 	Starting   State = "starting"   // for the first time
 	Live       State = "live"       // it has handled Joined, and takes calls; if there was a broadcast before its start, it has a version
-	Restarting State = "restarting" // after a failure
+	Restarting State = "restarting" // after a failure, for however many attempts it takes to reach its node
 	Failed     State = "failed"     // it is not restarted at once, or not at all: see Config.Policy
 	Removed    State = "removed"    // the rank is vacant, or the group has ended
 )

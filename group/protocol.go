@@ -8,6 +8,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
+	"railyard/internal/bridge/groupapi"
 	"railyard/rma"
 	"railyard/supervision"
 )
@@ -16,7 +17,7 @@ import (
 // a request as one line of JSON, and it answers with a reply as JSON. Nodes of different releases exchange these, so fields and
 // operations are only added. A host of v0.4.0 answers opStop with an error.
 const (
-	hostSuffix = "$group"
+	hostSuffix = groupapi.HostSuffix
 	memberName = "member"
 
 	opJoin    = "join"    // start the member, with Group, Rank and Ranks

@@ -14,6 +14,7 @@ import (
 
 	"railyard/actors"
 	"railyard/endpoint"
+	"railyard/internal/bridge/groupapi"
 	"railyard/rma"
 	"railyard/supervision"
 )
@@ -281,6 +282,12 @@ func classOf(err error) supervision.Class {
 // retire applies the policy to a failure, unless ctx has ended, and fails the broadcast that waits for the member.
 func (g *Group) retire(ctx context.Context, in *incarnation, record *supervision.Record, err error, retry bool) supervision.Directive {
 	r, d, state := in.rank, supervision.Directive{Action: supervision.Stop}, Failed
+	if groupapi.Ending(g.node.ActorSystem()) { // that is no failure of the member, which is Removed when the node has ended
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		g.current.settle(r.running, rma.Unknown(err))
+		return d
+	}
 	f := supervision.Failure{Rail: fmt.Sprintf("%s[%d]", g.cfg.Kind, r.Rank), Local: g.node.Address(), Remote: r.Address,
 		Class: classOf(err), Err: err, At: time.Since(g.began)}
 	if retry && (f.Class == supervision.Bug || f.Class == supervision.Peer) { // a Failed member gets one attempt at a time
@@ -301,7 +308,11 @@ func (g *Group) retire(ctx context.Context, in *incarnation, record *supervision
 	if d.Action == supervision.Reroute { // it is tried again in the node's next session, and in a group that heals also before
 		r.final, r.finalIn = f.Class == supervision.Peer || !g.heals && f.Class != supervision.Path, in.session
 	}
-	g.setState(r, state, err)
+	if state == Restarting && r.State == Restarting && in.pid == nil && f.Class != supervision.Bug {
+		r.Err = err // the restart has not reached the node, which is still the same failure
+	} else {
+		g.setState(r, state, err)
+	}
 	g.current.settle(r.running, rma.Unknown(err))
 	r.running = nil
 	g.mu.Unlock()

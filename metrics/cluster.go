@@ -14,7 +14,7 @@ var (
 	grainFailures    = describe("railyard_grain_failed_starts_total", "Attempts to start a grain on this member that have failed.", "kind")
 
 	callOutcomes = describe("railyard_call_outcomes_total",
-		"Calls that this node has made, by outcome: answered, error, not_run or unknown. The kind is a grain's, or empty.",
+		"Calls that this node has made, by outcome: answered, error, not_run, unknown or canceled. The kind is a grain's, or empty.",
 		"kind", "outcome")
 )
 
@@ -49,7 +49,9 @@ func (s scrape) grains(kinds []snapshot.GrainKind) {
 func (s scrape) outcomes(kinds []snapshot.Outcomes) {
 	sums := make(map[[2]string]uint64) // two kinds may have the same label
 	for _, k := range kinds {
-		counts := map[string]uint64{"answered": k.Answered, "error": k.Errors, "not_run": k.NotRun, "unknown": k.Unknown}
+		counts := map[string]uint64{
+			"answered": k.Answered, "error": k.Errors, "not_run": k.NotRun, "unknown": k.Unknown, "canceled": k.Canceled,
+		}
 		for outcome, calls := range counts {
 			sums[[2]string{label(k.Kind), outcome}] += calls
 		}

@@ -97,8 +97,8 @@ type Overload struct {
 
 // Problem is something that needs an operator's attention now.
 type Problem struct {
-	// Kind is "peer", "rail", "certificate", "loss", "backlog", "memory", "overload", "shed", "restart", "call" or "cluster". Later
-	// releases may add values.
+	// Kind is "peer", "rail", "certificate", "loss", "backlog", "memory", "overload", "shed", "restart", "call", "cluster",
+	// "member" or "drain". Later releases may add values.
 	Kind string `json:"kind"`
 	// Critical means that a peer is cut off or messages are being lost, and not only that something is slow or at risk.
 	Critical bool `json:"critical"`

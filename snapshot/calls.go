@@ -9,6 +9,9 @@ type Calls struct {
 	Parts CallParts `json:"parts"`
 	// Unanswered counts the calls that ended without an answer from the other node: they timed out, were canceled, or lost their session.
 	Unanswered uint64 `json:"unanswered"`
+	// AnsweredFutures counts the futures that the other node has answered, except for the cluster's gossip. It is set only
+	// in the node's total.
+	AnsweredFutures uint64 `json:"answered_futures,omitempty"`
 	// Open is the number of calls that are waiting.
 	Open int `json:"open"`
 	// Recent is Times for the last five to ten seconds. Slowest is the slowest call of that time, or a slower one that is still open.
@@ -55,4 +58,6 @@ type Outcomes struct {
 	// NotRun counts the calls that failed without running, and Unknown the failed calls that may have run.
 	NotRun  uint64 `json:"not_run"`
 	Unknown uint64 `json:"unknown"`
+	// Canceled counts the calls whose callers no longer wanted an answer, as in group.AskQuorum. They are no failures, and may have run.
+	Canceled uint64 `json:"canceled"`
 }

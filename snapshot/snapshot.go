@@ -39,6 +39,8 @@ type Node struct {
 	// Members lists the members of the node's cluster, with any provider. Grains counts this member's grains, if it uses grain.Lookup.
 	Members []Member    `json:"members,omitempty"`
 	Grains  []GrainKind `json:"grains,omitempty"`
+	// FailedMembers lists those that package actors/membership has removed without a goodbye, for ten minutes or until they are replaced.
+	FailedMembers []Member `json:"failed_members,omitempty"`
 
 	// Outcomes counts the calls that this node has made: first those to PIDs, then those to each kind of grain.
 	Outcomes []Outcomes `json:"outcomes,omitempty"`
@@ -59,6 +61,8 @@ type NIC struct {
 	Address string    `json:"address"`
 	Role    rail.Role `json:"role"`
 	Drained bool      `json:"drained"`
+	// InUse is set for a drained NIC that cannot be unplugged yet, or is the last resort for a peer.
+	InUse bool `json:"in_use,omitempty"`
 }
 
 // Totals are counters since the node started, including past peers.

@@ -100,6 +100,9 @@ func callThrough[F protoactor.Future](ctx context.Context, l *lookup, sender fut
 	case actor.ErrDeadLetter:
 		err = errLostFuture
 	}
+	if mayRetry(err) && notRun.Load() < sent.Load() { // the middleware has sent another copy
+		err = rma.Unknown(err)
+	}
 	return result{err: err, final: !mayRetry(err) || notRun.Load() == 0 || notRun.Load() < sent.Load()}
 }
 

@@ -234,14 +234,14 @@ func TestShutdownIsTheWholeStopOfAJoinedMember(t *testing.T) {
 	}
 }
 
-func TestARollingRestartNeedsOnlyAQuorumAtTheNewMember(t *testing.T) {
+func TestARollingRestartNeedsOnlyTheReadinessOfTheNewMember(t *testing.T) {
 	withService(t, func(s *service) {
 		end := s.load(append(s.grainsOf(1, 2), s.grainsOf(2, 2)...))
 		for _, member := range []int{1, 2, 1} {
 			_, err := s.shutdown(member, 30*time.Second)
 			require.NoError(s.t, err)
 			s.Restart(member)
-			for !s.Node(member).Snapshot().Cluster.HasQuorum {
+			for notReady(s.Node(member)) != "" {
 				time.Sleep(time.Millisecond)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"railyard/snapshot"
@@ -38,6 +39,7 @@ func Of(n *snapshot.Node) []snapshot.Problem {
 	f.backlogs()
 	f.losses()
 	f.peers()
+	f.drains()
 	f.memory()
 	f.shed()
 	f.restarts()
@@ -50,12 +52,6 @@ func Of(n *snapshot.Node) []snapshot.Problem {
 func (f *finder) add(kind string, critical bool, format string, args ...any) {
 	if f.kinds[kind]++; f.kinds[kind] <= perKind {
 		f.found = append(f.found, snapshot.Problem{Kind: kind, Critical: critical, Text: fmt.Sprintf(format, args...)})
-	}
-}
-
-func (f *finder) cluster() {
-	if c := &f.Cluster; c.NoQuorum != "" {
-		f.add("cluster", true, "No quorum in cluster %s: %s.", c.Name, c.NoQuorum)
 	}
 }
 
@@ -107,11 +103,13 @@ func (f *finder) losses() {
 }
 
 func (f *finder) peers() {
-	var cutOff, degraded []string
+	var cutOff, lastResort, degraded []string
 	var failed []railStates
 	for i := range f.Endpoints {
 		switch s := railStatesOf(&f.Endpoints[i]); {
-		case len(s.down) > 0 && s.working == 0:
+		case s.working == 0 && s.drainedUp > 0:
+			lastResort = append(lastResort, s.peer)
+		case s.working == 0 && (len(s.down) > 0 || s.outOfService > 0 && s.outOfService == len(f.Endpoints[i].Rails)):
 			cutOff = append(cutOff, s.peer)
 		case len(s.down) > 0:
 			failed = append(failed, s)
@@ -120,6 +118,7 @@ func (f *finder) peers() {
 		}
 	}
 	f.addPeers("peer", true, "No rail works to", cutOff)
+	f.addPeers("drain", true, "Only drained rails are up to", lastResort)
 	f.addPeers("peer", false, "Lost without a goodbye in the last hour:", f.LostPeers)
 	if len(failed) == 1 {
 		f.add("rail", false, "%s.", failed[0].failure())
@@ -127,6 +126,24 @@ func (f *finder) peers() {
 		f.add("rail", false, "%s. Rails to %s are down too.", failed[0].failure(), plural(len(failed)-1, "other peer"))
 	}
 	f.addPeers("rail", false, "Rails are lossy or slow to", degraded)
+}
+
+func (f *finder) drains() {
+	var drained []string
+	all := true
+	for _, nic := range f.NICs {
+		all = all && nic.Drained
+		if nic.Drained && !slices.Contains(drained, nic.Name) { // a NIC has an entry for each of its addresses
+			drained = append(drained, nic.Name)
+		}
+	}
+	switch names := strings.Join(drained, ", "); {
+	case len(drained) == 0:
+	case all:
+		f.add("drain", true, "%s drained, and none in service: %s.", plural(len(drained), "NIC"), names)
+	default:
+		f.add("drain", false, "%s drained: %s.", plural(len(drained), "NIC"), names)
+	}
 }
 
 func (f *finder) addPeers(kind string, critical bool, text string, names []string) {

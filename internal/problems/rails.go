@@ -13,6 +13,8 @@ type railStates struct {
 	down     []*snapshot.Rail
 	working  int
 	degraded bool
+	// outOfService counts the other rails, and drainedUp those of them that are drained and still work.
+	outOfService, drainedUp int
 }
 
 func railStatesOf(e *snapshot.Endpoint) railStates {
@@ -21,6 +23,10 @@ func railStatesOf(e *snapshot.Endpoint) railStates {
 		r := &e.Rails[i]
 		switch {
 		case r.OutOfService:
+			s.outOfService++
+			if r.Working() {
+				s.drainedUp++
+			}
 			continue
 		case r.Working():
 			s.working++

@@ -26,6 +26,7 @@ var layers = map[string][]string{
 // bridged is what each package of internal/bridge may import besides internal/base.
 var bridged = map[string][]string{
 	"feature":    {"wire"},
+	"groupapi":   {},
 	"hostapi":    {"wire", "internal/bridge/feature", "internal/bridge/sessionapi", "internal/flow/outbound", "internal/flow/presence"},
 	"sessionapi": {},
 	"testnet":    {"rail/railtest"},
@@ -45,6 +46,7 @@ var internalModules = map[string][]string{
 	"internal/base/loglimit":       {zap},
 	"internal/base/mem":            {xsys},
 	"internal/base/splice":         {xsys},
+	"internal/bridge/groupapi":     {protoactor},
 	"internal/protoactor":          {protoactor, protobuf},
 	"internal/protoactor/callback": {protoactor},
 	"internal/protoactor/local":    {protoactor},

@@ -15,14 +15,26 @@ type Census struct {
 	mu      sync.Mutex
 	members map[string]*member // by ID
 	kinds   []*Kind
-	// lastSilence is the latest time at which a member was found silent.
+	outside snapshot.Member
+	failed  []snapshot.Member
+	// lastSilence is the latest time at which a member was found silent or stranded.
 	lastSilence time.Time
 }
 
-// member has the times at which a member's states have begun. leaving and silent are zero if it is not in that state.
+// member has the times at which a member's states have begun. All but up are zero if it is not in that state.
 type member struct {
-	address             string
-	up, leaving, silent time.Time
+	address                       string
+	up, leaving, silent, stranded time.Time
+}
+
+// Roll is what package membership knows beyond its view.
+type Roll struct {
+	// Silent has the times at which the silent members were last seen, and Stranded those that answer but have no quorum. Keys are IDs.
+	Silent   map[string]time.Time
+	Stranded map[string]bool
+	// Outside is this member while it has no quorum, and so is missing from its own view. Its Since is ignored.
+	Outside snapshot.Member
+	Failed  []snapshot.Member
 }
 
 // Kind counts this member's grains of one kind.
@@ -52,19 +64,37 @@ func (c *Census) SetLeaving(id string) {
 	}
 }
 
-// SetSilent takes the times at which the silent members were last seen, by ID.
-func (c *Census) SetSilent(since map[string]time.Time) {
+// SetRoll replaces the last roll.
+func (c *Census) SetRoll(r Roll) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(since) > 0 {
-		c.lastSilence = time.Now()
+	now := time.Now()
+	if len(r.Silent)+len(r.Stranded) > 0 {
+		c.lastSilence = now
 	}
 	for id, m := range c.members {
-		if since[id].IsZero() && !m.silent.IsZero() {
-			m.up = time.Now()
+		if !m.silent.IsZero() || !m.stranded.IsZero() {
+			m.up = now
 		}
-		m.silent = since[id]
+		m.silent = r.Silent[id]
+		if !r.Stranded[id] {
+			m.stranded = time.Time{}
+		} else if m.stranded.IsZero() {
+			m.stranded = now
+		}
 	}
+	if r.Outside.ID != c.outside.ID {
+		c.outside = r.Outside
+		c.outside.Since = now
+	}
+	c.failed = r.Failed
+}
+
+// Failed returns the members that have failed and not been replaced.
+func (c *Census) Failed() []snapshot.Member {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.failed)
 }
 
 // SilenceSince reports whether a member has been silent at any moment since t, even if it has been removed by now.
@@ -84,11 +114,17 @@ func (c *Census) Members() (list []snapshot.Member) {
 		case !m.silent.IsZero():
 			entry.State = snapshot.MemberSilent
 			entry.Since = m.silent
+		case !m.stranded.IsZero():
+			entry.State = snapshot.MemberNoQuorum
+			entry.Since = m.stranded
 		case !m.leaving.IsZero():
 			entry.State = snapshot.MemberLeaving
 			entry.Since = m.leaving
 		}
 		list = append(list, entry)
+	}
+	if c.outside.ID != "" {
+		list = append(list, c.outside)
 	}
 	slices.SortFunc(list, func(a, b snapshot.Member) int {
 		return cmp.Or(cmp.Compare(a.Address, b.Address), cmp.Compare(a.ID, b.ID))

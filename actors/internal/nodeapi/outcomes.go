@@ -21,6 +21,7 @@ const (
 	AnsweredWithError
 	NotRun
 	Unknown
+	Canceled
 )
 
 // Callers choose the names of kinds, so their number and length are bounded. All others count as otherKinds.
@@ -39,7 +40,7 @@ type Outcomes struct {
 	other tally
 }
 
-type tally [Unknown + 1]atomic.Uint64
+type tally [Canceled + 1]atomic.Uint64
 
 // Count records a call to a PID.
 func (o *Outcomes) Count(outcome Outcome) { o.plain[outcome].Add(1) }
@@ -78,7 +79,7 @@ func (o *Outcomes) Report() (list []snapshot.Outcomes) {
 	add := func(kind string, t *tally) {
 		row := snapshot.Outcomes{
 			Kind: kind, Answered: t[Answered].Load(), Errors: t[AnsweredWithError].Load(),
-			NotRun: t[NotRun].Load(), Unknown: t[Unknown].Load(),
+			NotRun: t[NotRun].Load(), Unknown: t[Unknown].Load(), Canceled: t[Canceled].Load(),
 		}
 		if row != (snapshot.Outcomes{Kind: kind}) {
 			list = append(list, row)
