@@ -2,6 +2,7 @@ package membership
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -10,6 +11,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
 	"google.golang.org/protobuf/proto"
+
+	"railyard/actors"
 )
 
 // This file adapts two of protoactor's actors to members that can be outside their own view, and change their IDs.
@@ -19,8 +22,11 @@ import (
 const gossipPatience = 2 * time.Second
 
 // gossip is protoactor's actor, without its check that a request is from a known member. A request names its receiver by mistake, so that
-// check fails whenever this member has no quorum.
-type gossip struct{ *cluster.GossipActor }
+// check fails whenever this member has no quorum. It also forgets the processes that have ended.
+type gossip struct {
+	*cluster.GossipActor
+	memory *memory
+}
 
 // Receive implements actor.Actor.
 func (g gossip) Receive(c actor.Context) {
@@ -29,7 +35,10 @@ func (g gossip) Receive(c actor.Context) {
 		g.ReceiveState(m.GetState(), c) // the rest of protoactor's handler has no effect
 		c.Respond(new(cluster.GossipResponse))
 	case *cluster.SendGossipStateRequest:
-		g.GossipActor.Receive(quietly{c})
+		g.memory.runRound(time.Now(), func() { g.GossipActor.Receive(quietly{c}) })
+	case *cluster.ClusterTopology:
+		g.memory.setView(m.GetMembers())
+		g.GossipActor.Receive(c)
 	default:
 		g.GossipActor.Receive(c)
 	}
@@ -56,14 +65,23 @@ func (d demoting) Handle(ctx context.Context, r slog.Record) error {
 }
 
 // replaceGossip runs right after the cluster has started its own actor, which has no state yet.
-func replaceGossip(c *cluster.Cluster) error {
+func replaceGossip(c *cluster.Cluster, own *Config, unblock func(ids ...string)) error {
 	system, cfg := c.ActorSystem, c.Config
+	patience := max(cfg.GossipRequestTimeout, gossipPatience)
+	produce := func() (g gossip, err error) {
+		g.GossipActor = cluster.NewGossipActor(patience, system.ID, c.GetBlockedMembers, cfg.GossipFanOut, cfg.GossipMaxSend, system)
+		g.memory, err = newMemory(c, g.GossipActor, own, unblock)
+		return g, err
+	}
+	if _, err := produce(); err != nil {
+		return fmt.Errorf("%w: %w", actors.ErrProtoactor, err)
+	}
 	if err := system.Root.PoisonFuture(system.NewLocalPID(c.Gossip.GossipActorName)).Wait(); err != nil {
 		return err
 	}
 	_, err := system.Root.SpawnNamed(actor.PropsFromProducer(func() actor.Actor {
-		patience := max(cfg.GossipRequestTimeout, gossipPatience)
-		return gossip{cluster.NewGossipActor(patience, system.ID, c.GetBlockedMembers, cfg.GossipFanOut, cfg.GossipMaxSend, system)}
+		g, _ := produce() // it has worked above
+		return g
 	}), c.Gossip.GossipActorName)
 	c.MemberList.InitializeTopologyConsensus()
 	return err

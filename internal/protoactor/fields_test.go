@@ -28,7 +28,8 @@ var pinnedFields = strings.Fields(`
 	router.consistentHashRouterState.hmc router.consistentHashRouterState.sender router.groupRouterActor.wg router.poolRouterActor.wg
 	router.process.router router.process.state router.process.stopping router.randomRouterState.routees router.randomRouterState.sender
 	router.roundRobinState.routees router.roundRobinState.sender
-	cluster.go:cluster cluster.go:context remoting/manager.go:edpManager remoting/manager.go:endpointSub remoting/server.go:s`)
+	cluster.go:cluster cluster.go:context gossip.go:blockedMembers gossip.go:committedOffsets gossip.go:gossip gossip.go:mu gossip.go:state
+	remoting/manager.go:edpManager remoting/manager.go:endpointSub remoting/server.go:s`)
 
 var lookupByName = regexp.MustCompile(`(?:FieldByName\(|clusterField\[.*\]\(\w+, )"([a-z]\w*)"\)`)
 
@@ -50,5 +51,5 @@ func TestNoFurtherPrivateFieldIsUsed(t *testing.T) {
 	}
 	slices.Sort(used)
 	require.ElementsMatch(t, pinnedFields, slices.Compact(used))
-	require.Len(t, pinnedFields, 64)
+	require.Len(t, pinnedFields, 69)
 }
