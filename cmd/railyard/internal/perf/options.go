@@ -125,6 +125,9 @@ func (o *Options) check(k kind) error {
 	case len(o.Local) > 0 && o.To == "":
 		return fmt.Errorf("%w: --rail requires --to", ErrOptions)
 	}
+	if err := checkMemory(o.memory(k)); err != nil {
+		return fmt.Errorf("%w: %w (reduce --size, --window or --senders)", ErrOptions, err)
+	}
 	_, err := Bindings(o.Local)
 	return err
 }

@@ -160,7 +160,7 @@ func (b *bench) prepare() error {
 	}
 	m := &Prepare{Initiator: initiator, Readable: b.kind.get}
 	if !b.kind.message {
-		m.Region = uint64(max(int64(regionSize), b.o.Size))
+		m.Region = uint64(b.o.region(b.kind))
 		b.slots = m.Region / uint64(b.o.Size)
 	}
 	answer, err := b.ask(m)

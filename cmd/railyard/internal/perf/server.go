@@ -199,6 +199,9 @@ func (s *server) buffer(size int) ([]byte, error) {
 			return b[:size], nil
 		}
 	}
+	if err := checkMemory(int64(size)); err != nil {
+		return nil, err
+	}
 	b, err := s.node.Alloc(size)
 	if err != nil {
 		return nil, fmt.Errorf("allocating %d bytes at the target: %w", size, err)
