@@ -2,7 +2,6 @@ package actors
 
 import (
 	"fmt"
-	"os"
 	"strings"
 
 	"railyard/internal/base/textfile"
@@ -12,9 +11,9 @@ import (
 // It removes a byte order mark and the surrounding white space, and converts UTF-16 with such a mark to UTF-8. So the secret does not
 // depend on the editor that saved the file. The file may be a pipe.
 //
-// It fails if nothing is left. Its other errors are those of [os.ReadFile].
+// It fails if nothing is left, or if the file is larger than 16 MiB. Its other errors are those of [os.ReadFile].
 func SecretFile(path string) ([]byte, error) {
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/handshake"
+	"railyard/internal/base/escape"
 )
 
 // This file logs the failures of a search for a peer.
@@ -44,6 +45,6 @@ func (c *connector) cause(otherwise error) error {
 // warn logs why the route does not connect, unless warnIfIncompatible has. It then stays quiet until the route has connected.
 func (r *Route) warn(cause error) {
 	if cause != nil && !errors.Is(cause, ErrOwnAddress) && r.warned.CompareAndSwap(false, true) && !handshake.Incompatible(cause) {
-		r.m.log.Warn("cannot connect to peer", zap.String("address", r.address), causeField(cause))
+		r.m.log.Warn("cannot connect to peer", zap.String("address", escape.Cut(r.address)), causeField(cause))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"railyard/endpoint/internal/handshake"
+	"railyard/internal/base/escape"
 	"railyard/internal/base/shutdown"
 	"railyard/internal/steering/paths"
 	"railyard/internal/steering/railset"
@@ -107,7 +108,7 @@ func (m *Manager) findNICs(text string) (names []string, err error) {
 		names = append(names, text) // it may be absent
 	}
 	if len(names) == 0 {
-		return nil, fmt.Errorf("%w: %q is none of %q", rail.ErrUnknownNIC, text, slices.Compact(slices.Sorted(slices.Values(known))))
+		return nil, fmt.Errorf("%w: %q is none of %q", rail.ErrUnknownNIC, escape.Cut(text), slices.Compact(slices.Sorted(slices.Values(known))))
 	}
 	return slices.Compact(slices.Sorted(slices.Values(names))), nil
 }

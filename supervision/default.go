@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"time"
+
+	"railyard/internal/base/span"
 )
 
 // DefaultConfig tunes the [Default] policy. A zero field selects its default.
@@ -129,5 +131,5 @@ func (p *defaultPolicy) restart(h History, f Failure) Directive {
 func (p *defaultPolicy) jitter(ceiling time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return time.Duration(p.random.Int64N(int64(ceiling) + 1))
+	return time.Duration(p.random.Int64N(int64(span.Clamp(ceiling)) + 1))
 }

@@ -9,6 +9,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/internal/nodeapi"
+	"railyard/internal/base/escape"
 )
 
 const (
@@ -35,9 +36,10 @@ func Keep(ctx context.Context, n *actors.Node, c *cluster.Cluster, identity, kin
 		case err == nil:
 			seen = time.Now()
 			warned = false
-		case !warned && ctx.Err() == nil && time.Since(seen) >= keepPatience:
+		case !warned && ctx.Err() == nil && (time.Since(seen) >= keepPatience || checkIdentity(identity) != nil):
 			warned = true
-			nodeapi.Of(n.ActorSystem()).Log.Warn("a kept grain cannot start", zap.String("grain", kind+"/"+identity), zap.Error(err))
+			nodeapi.Of(n.ActorSystem()).Log.Warn("a kept grain cannot start",
+				zap.String("grain", escape.Cut(kind)+"/"+escape.Cut(identity)), zap.Error(err))
 		}
 		select {
 		case <-ctx.Done():

@@ -12,6 +12,7 @@ import (
 	"railyard/examples/replicator/internal/control"
 	"railyard/examples/replicator/member"
 	"railyard/internal/base/escape"
+	"railyard/internal/base/span"
 )
 
 const exitHelp = "Exit codes: 0 done; 1 error; 2 refused, nothing changed; 3 incomplete, safe to repeat; 4 blocks without a good copy."
@@ -46,7 +47,7 @@ func newOperation(c *cobra.Command, timeout time.Duration, run operationFunc) *c
 		ctx := c.Context()
 		if o.timeout > 0 { // the node times out first, and can say what it waited for
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeout(ctx, o.timeout+time.Second)
+			ctx, cancel = context.WithTimeout(ctx, span.Clamp(o.timeout)+time.Second)
 			defer cancel()
 		}
 		r, err := run(ctx, o, args)

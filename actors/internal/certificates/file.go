@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+
+	"railyard/internal/base/textfile"
 )
 
 // file is what has been read from a path. The zero value stands for nothing.
@@ -29,7 +31,7 @@ func (f file) reread(path string) (file, error) {
 	if !first && !info.Mode().IsRegular() {
 		return file{}, fmt.Errorf("%s is no longer a regular file", path)
 	}
-	text, err := os.ReadFile(path)
+	text, err := textfile.Read(path)
 	if !first && errors.Is(err, fs.ErrPermission) && f.looksLike(info) { // the process may have dropped its privileges
 		return f, nil
 	}

@@ -21,6 +21,7 @@ import (
 	"railyard/endpoint"
 	"railyard/endpoint/session"
 	"railyard/internal/base/cause"
+	"railyard/internal/base/escape"
 	"railyard/internal/protoactor/callback"
 	"railyard/wire"
 )
@@ -101,7 +102,7 @@ func (c *Codec) Choose(message any, header actor.ReadonlyMessageHeader, system b
 			if s := c.named(name); s != nil {
 				return s, nil
 			}
-			return nil, fmt.Errorf("serializer %q: %w", name, ErrUnknownSerializer)
+			return nil, fmt.Errorf("serializer %q: %w", escape.Cut(name), ErrUnknownSerializer)
 		}
 	}
 	switch message.(type) {

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/internal/base/cause"
+	"railyard/internal/base/escape"
 	"railyard/rma"
 	"railyard/snapshot"
 )
@@ -88,6 +89,7 @@ func New(log *zap.Logger) *Log {
 
 // Lost counts a message. The first of its kind is logged at once, and the others in the next summary. err may be nil.
 func (l *Log) Lost(loss Loss, err error) {
+	loss.Actor, loss.Peer = escape.Cut(loss.Actor), escape.Cut(loss.Peer)
 	l.mu.Lock()
 	l.lost[loss.Cause]++
 	l.lostTotal++

@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync"
 
+	"railyard/internal/base/escape"
 	"railyard/internal/base/shutdown"
 	"railyard/rma"
 )
@@ -25,7 +26,7 @@ type listener struct {
 // Listen accepts streams for a service.
 func (t *Table) Listen(service string) (net.Listener, error) {
 	if service == "" || len(service) > MaxService {
-		return nil, fmt.Errorf("listening for %q: %w", service, ErrServiceName)
+		return nil, fmt.Errorf("listening for %q: %w", escape.Cut(service), ErrServiceName)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

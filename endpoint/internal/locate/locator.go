@@ -69,6 +69,9 @@ func (l *Locator) Find(ctx context.Context, address string) (Contact, error) {
 
 // checkForm rejects an address without a valid port, unless a transport may have addresses of another form.
 func (l *Locator) checkForm(address string) error {
+	if len(address) > wire.MaxName { // no handshake could name it
+		return cause.Reword(ErrBadAddress, "the address has %d bytes; the limit is %d", len(address), wire.MaxName)
+	}
 	local := l.localFor(address)
 	if len(local) == 0 || slices.ContainsFunc(local, func(a paths.Address) bool { return !l.Local.OverIP(a.Kind) }) {
 		return nil

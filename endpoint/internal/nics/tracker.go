@@ -140,6 +140,9 @@ func (t *Tracker) listenAtFirst(s *selection) (unbound []rail.Event, err error) 
 		if i == 0 && errors.Is(err, syscall.EADDRINUSE) { // another process owns the address that this node's PIDs would have
 			return nil, failures[0]
 		}
+		if w.explicit && errors.Is(err, errTooManyDevices) {
+			return nil, failures[len(failures)-1]
+		}
 		unbound = append(unbound, unboundWarning(w.Binding, err))
 	}
 	switch {
@@ -230,7 +233,12 @@ func (t *Tracker) listHost() (rail.Host, error) {
 	return host, err
 }
 
+var errTooManyDevices = fmt.Errorf("a node can listen at %d addresses at most (name fewer in Config.Rails)", wire.MaxDevices)
+
 func (t *Tracker) listen(host rail.Host, w *want) (*device, error) {
+	if len(t.devices) >= wire.MaxDevices { // a handshake lists them all
+		return nil, errTooManyDevices
+	}
 	ctx, b := t.catchAll.share(t.ctx, w)
 	if len(t.name) > 0 && sameBinding(t.name[0], w.Binding) && paths.PortOf(b.Address) == 0 { // the node's name has returned
 		b.Address = withPort(b.Address, t.namePort)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -23,7 +22,7 @@ var oneShot = []string{"new", "salvage", "restored", "force-survivor"}
 
 // Load reads a YAML file over cfg. Its keys are the names of the flags of replicator serve; a list of one may be a plain value.
 func (cfg *Config) Load(path string) error {
-	b, err := os.ReadFile(path)
+	b, err := textfile.Read(path)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrConfig, err)
 	}

@@ -50,8 +50,14 @@ func During(name string, err error) error {
 	if err == nil {
 		return nil
 	}
+	if len(name) > maxOperation {
+		name = escape.Cut(name)
+	}
 	return &operation{name, Bare(err)}
 }
+
+// maxOperation is more than the name of an operation takes whose address and target are within their limits.
+const maxOperation = 4 << 10
 
 // Bare undoes During.
 func Bare(err error) error {

@@ -42,3 +42,17 @@ func Text(text string) string {
 	}
 	return b.String()
 }
+
+// maxName is the length of the longest name that a node accepts, and keptOfName how much of a longer one is shown.
+const (
+	maxName    = 1024
+	keptOfName = 64
+)
+
+// Cut shortens an oversized name for an error or a log line. It returns any other name as it is.
+func Cut(name string) string {
+	if len(name) <= maxName {
+		return name
+	}
+	return fmt.Sprintf("%.*s... (%d bytes)", keptOfName, name, len(name))
+}

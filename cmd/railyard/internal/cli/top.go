@@ -49,7 +49,7 @@ func topCommand(s streams) *cobra.Command {
 func adminPage(address, tokenFile string) (*top.Node, error) {
 	token := os.Getenv(tokenVariable)
 	if tokenFile != "" {
-		b, err := os.ReadFile(tokenFile)
+		b, err := textfile.Read(tokenFile)
 		if err != nil {
 			return nil, usagef("--token-file: %w", err)
 		}
