@@ -1,6 +1,8 @@
 package endpoint
 
 import (
+	"time"
+
 	"railyard/endpoint/internal/dialgate"
 	"railyard/internal/flow/outbound"
 	"railyard/internal/flow/presence"
@@ -40,13 +42,14 @@ func (r *Route) follow() {
 
 // look makes one attempt, which neither logs a failure nor opens a session.
 func (r *Route) look() {
-	m, c := r.m, &connector{Route: r}
-	if c.awaitTurn(m.ctx, dialgate.Retry) != nil {
+	m := r.m
+	leave, err := m.enterGate(m.ctx, r.address, dialgate.Retry, time.Now())
+	if err != nil {
 		return
 	}
-	defer c.endTurn()
+	defer leave()
 	began := m.now()
-	outcome := c.outcomeOf(m.locator.Find(m.ctx, r.address))
+	outcome := m.outcomeOf(m.locator.Find(m.ctx, r.address))
 	m.lobby.lock().Report().Looked(m.now(), r.address, presence.Attempt{SearchAt: began, BeganAt: began, Outcome: outcome})
 	m.lobby.unlock()
 }

@@ -53,7 +53,7 @@ func (t *peerTable) reserve(ctx context.Context, address string) (release func()
 		case <-done:
 			return nil, handshake.ErrPeerExists
 		case <-ctx.Done():
-			return nil, cause.New("waiting for a concurrent connection", ctx.Err())
+			return nil, concurrentConnection(ctx)
 		}
 	}
 	defer t.mu.Unlock()
@@ -73,6 +73,11 @@ func (t *peerTable) reserve(ctx context.Context, address string) (release func()
 		delete(t.creating, address)
 		close(done)
 	}, nil
+}
+
+// concurrentConnection returns the error of a wait for another goroutine's connection to the same peer, once ctx has ended.
+func concurrentConnection(ctx context.Context) error {
+	return cause.New("waiting for a concurrent connection", ctx.Err())
 }
 
 // add makes an endpoint live, unless the node has closed its listeners. The caller holds the endpoint's lock.

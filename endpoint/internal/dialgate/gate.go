@@ -101,7 +101,12 @@ func (g *Gate) Enter(ctx context.Context, r Request) (leave func(), err error) {
 	if !waited {
 		return leave, nil
 	}
-	return nil, cause.New("waiting behind this node's other connection attempts", ctx.Err())
+	return nil, Abandoned(ctx)
+}
+
+// Abandoned returns the error of a wait for the gate whose context has ended.
+func Abandoned(ctx context.Context) error {
+	return cause.New("waiting behind this node's other connection attempts", ctx.Err())
 }
 
 // Review releases those of a peer's waiting attempts that have become moot.
