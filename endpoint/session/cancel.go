@@ -39,11 +39,9 @@ func (s *Session) Abandon(now time.Duration, o *Op) {
 func (s *Session) Withdraw(now time.Duration, g *Generation, o *Op) {
 	s.now = now
 	o.leaveQueue(g)
-	for _, c := range s.cancels.open {
-		if c.op == o && g.live() {
-			g.sendControl(control{cancel: c})
-			g.wake()
-		}
+	if c := s.cancels.open[o.ID]; c != nil && c.op == o && g.live() {
+		g.sendControl(control{cancel: c})
+		g.wake()
 	}
 }
 
@@ -120,18 +118,23 @@ const maxGetCancels = maxOpenPieces
 //
 // Invariant: open has one entry for each operation in cancelSent, until the session is closed.
 type cancelRequests struct {
-	s    *Session
-	open []*cancelRequest
-	gets fifo[*Op] // completed gets in cancelDeferred
+	s        *Session
+	open     map[wire.OpID]*cancelRequest
+	order    []*cancelRequest // those of open, oldest first, and at most as many that are answered
+	resendAt time.Duration    // no later than that of any in open; 0 if there is none
+	gets     fifo[*Op]        // completed gets in cancelDeferred
 }
 
 type cancelRequest struct {
-	op       *Op
+	op       *Op // nil once it is answered
 	id       wire.OpID
 	marks    []wire.Mark // the operation's last frame on each generation, which tells the target how long to keep its tombstone
 	resendAt time.Duration
 	interval time.Duration
 }
+
+// answered reports whether the Cancel has had its Verdict.
+func (c *cancelRequest) answered() bool { return c.op == nil }
 
 // send starts the Cancel of a put in opCanceling, or of a completed get. No write may have it pinned, so that the frames begun on each
 // generation are final.
@@ -152,7 +155,11 @@ func (q *cancelRequests) send(o *Op) {
 		}
 	}
 	o.cancel = cancelSent
-	q.open = append(q.open, c)
+	if q.open == nil {
+		q.open = make(map[wire.OpID]*cancelRequest)
+	}
+	q.open[c.id], q.order = c, append(q.order, c)
+	q.resendAt = earliest(q.resendAt, c.resendAt)
 	s.fx.noteDeadline()
 	s.lanes.broadcast(control{cancel: c})
 }
@@ -177,23 +184,49 @@ func (q *cancelRequests) sendForGets() {
 
 // resend repeats the Cancels that are due, with exponential backoff.
 func (q *cancelRequests) resend(now time.Duration) {
-	for _, c := range q.open {
+	if now < q.resendAt {
+		return
+	}
+	q.resendAt = 0
+	for c := range q.unanswered {
 		if c.resendAt <= now {
 			c.interval = min(2*c.interval, maxCancelInterval)
 			c.resendAt = now + c.interval
 			q.s.lanes.broadcast(control{cancel: c})
 		}
+		q.resendAt = earliest(q.resendAt, c.resendAt)
+	}
+}
+
+// unanswered yields the open Cancels, oldest first.
+func (q *cancelRequests) unanswered(yield func(*cancelRequest) bool) {
+	for _, c := range q.order {
+		if !c.answered() && !yield(c) {
+			return
+		}
+	}
+}
+
+// remove marks a Cancel as answered.
+func (q *cancelRequests) remove(c *cancelRequest) {
+	delete(q.open, c.id)
+	c.op = nil
+	switch {
+	case len(q.open) == 0:
+		q.open, q.order, q.resendAt = nil, nil, 0
+	case len(q.order) > 2*len(q.open):
+		q.order = slices.DeleteFunc(q.order, (*cancelRequest).answered)
 	}
 }
 
 // handleVerdict ends a put with the target's answer to its Cancel. The answer comes on every lane, and only the first counts.
 func (q *cancelRequests) handleVerdict(v wire.Verdict) {
-	i := slices.IndexFunc(q.open, func(c *cancelRequest) bool { return c.id == v.Op })
-	if i < 0 {
+	c := q.open[v.Op]
+	if c == nil {
 		return
 	}
-	ops, o := &q.s.ops, q.open[i].op
-	q.open = slices.Delete(q.open, i, i+1)
+	ops, o := &q.s.ops, c.op
+	q.remove(c)
 	o.cancel = cancelAnswered
 	q.sendForGets()
 	switch {

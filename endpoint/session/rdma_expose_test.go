@@ -23,7 +23,7 @@ func TestFreshAddressesDoNotCountTowardsKeyLimit(t *testing.T) {
 		require.NoError(t, err)
 		require.False(t, g.Mapped(h.now, Registration{Region: r, Mapping: m, Key: 1, FreshAddress: true}))
 		require.Equal(t, wire.CodeOK, g.ctl.frames[0].keyReply.Code)
-		g.ctl.frames = nil
+		g.ctl.discard()
 		require.NoError(t, r.Revoke())
 	}
 	require.LessOrEqual(t, len(g.exposed.regions), maxExposed)
@@ -75,7 +75,7 @@ func TestExposedRegionsAndIssuedKeysAreBounded(t *testing.T) {
 		r, err := h.regions.Register(make([]byte, 8), rma.RemoteWrite)
 		require.NoError(t, err)
 		require.NoError(t, g.exposed.handleRequest(wire.Map{Ask: 1, Region: r.Key().Region(), Token: r.Key().Token()}))
-		g.ctl.frames = nil
+		g.ctl.discard()
 		for _, fx := range h.s[1].Effects(nil) {
 			if fx.Kind == MapWanted {
 				h.wanted = []Effect{fx}

@@ -28,7 +28,7 @@ func (t *tombstones) handleCancel(from *Generation, f wire.Cancel) error {
 	s := t.s
 	s.gets.cancel(f.Op)
 	if !s.notices.cancel(f.Op) {
-		from.sendControl(control{verdict: &wire.Verdict{Op: f.Op, Code: wire.CodeOK}})
+		from.sendControl(verdictOn(f.Op, wire.CodeOK))
 		return nil
 	}
 	tomb := t.puts[f.Op]
@@ -69,7 +69,7 @@ func (t *tombstones) readEnded(id wire.OpID) {
 
 func (t *tombstones) sendVerdict(id wire.OpID, tomb *tombstone) {
 	tomb.verdictDue = false
-	t.s.lanes.broadcast(control{verdict: &wire.Verdict{Op: id, Code: wire.CodeCanceled}})
+	t.s.lanes.broadcast(verdictOn(id, wire.CodeCanceled))
 	if t.obsolete(tomb) {
 		delete(t.puts, id)
 	}
