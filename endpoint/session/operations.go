@@ -177,8 +177,8 @@ func (t *operations) reofferAll() {
 // discardRequests drops the requests that a closed session will never send.
 func (t *operations) discardRequests() { t.unsent = nil }
 
-// reroute takes back one frame that the peer did not apply, for reofferAll to send again. If the peer has now ended two connections
-// because of this operation, it fails (rule 4).
+// reroute takes back one frame that the peer did not apply, for reofferAll to send again. If the peer keeps ending connections
+// because of the same bytes, the operation fails (rule 4).
 func (t *operations) reroute(it *item, blamed bool) {
 	o := it.op
 	switch it.kind {
@@ -198,12 +198,8 @@ func (t *operations) reroute(it *item, blamed bool) {
 		t.dropFrame(o)
 		o.giveBack(span{at: it.at, n: uint64(it.n)})
 	}
-	if blamed {
-		cold := o.ensureCold()
-		cold.strikes++
-		if cold.strikes > 1 {
-			t.fail(o, &rma.OpError{Op: "operation", ID: o.ID, Err: rma.ErrMalformed})
-		}
+	if blamed && o.strike(it) {
+		t.fail(o, &rma.OpError{Op: "operation", ID: o.ID, Err: rma.ErrMalformed})
 	}
 }
 
