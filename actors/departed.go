@@ -20,7 +20,6 @@ func (n *Node) sweepSoon() {
 	time.AfterFunc(sweepDelay, func() {
 		n.sweepDue.Store(false)
 		n.sweep()
-		n.requests.table.Sweep()
 	})
 }
 

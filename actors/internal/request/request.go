@@ -58,6 +58,10 @@ type Request struct {
 	legs    []leg
 	inline  [1]leg
 	left    []string // nodes that have dropped a copy whose announcement has not arrived yet
+
+	removed   bool      // it has left its table
+	held      []Carrier // see hold
+	firstHeld [1]Carrier
 }
 
 // Init prepares a request that has one copy.

@@ -19,6 +19,8 @@ func (n node) Address() string  { return string(n) }
 func (n node) Session() Session { return n }
 func (n node) Reports() bool    { return n != old }
 func (n node) Ending() bool     { return false }
+func (n node) Hold(*Request)    {}
+func (n node) Release()         {}
 
 const b, c, old = node("b"), node("c"), node("an old release")
 
@@ -41,8 +43,8 @@ func (r *run) Finish(reply any, err error) {
 	}
 }
 
-func adoptAll(_, address string) Carrier { return node(address) }
-func adoptNone(_, _ string) Carrier      { return nil }
+func adoptAll(_, address string, _ func(Carrier)) Carrier { return node(address) }
+func adoptNone(_, _ string, _ func(Carrier)) Carrier      { return nil }
 
 var events = map[string]func(*run){
 	"reply":   func(r *run) { r.Reply("answer", nil) },
@@ -94,6 +96,7 @@ func orders(done []string, threads [][]string, visit func([]string)) {
 func play(order []string) (r *run, at int) {
 	r, at = new(run), -1
 	r.Init(Call, r)
+	r.table.Held = func(Session) []*Request { return r.table.All() }
 	r.table.Add("id", &r.Request)
 	for i, name := range order {
 		if events[name](r); at < 0 && len(r.results) > 0 {

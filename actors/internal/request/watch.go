@@ -35,7 +35,9 @@ func (r *Request) announce() {
 }
 
 // At returns the open requests of which the node of a session has a copy.
-func (t *Table) At(s Session) []*Request { return t.matching(func(l *leg) bool { return l.on(s) }) }
+func (t *Table) At(s Session) []*Request {
+	return t.matching(t.Held(s), func(l *leg) bool { return l.on(s) })
+}
 
 // IsAt reports whether At would return a request.
 func (t *Table) IsAt(r *Request, s Session) bool {

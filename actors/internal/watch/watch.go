@@ -9,6 +9,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint"
+	"railyard/internal/bridge/hostapi"
+	"railyard/internal/flow/outbound"
 	"railyard/internal/protoactor"
 )
 
@@ -64,6 +66,8 @@ type watch struct {
 
 func (w *watch) name() watchName { return watchName{w.watcher, w.who.Id} }
 
+func (w *watch) receipt() *outbound.Receipt { return (*outbound.Receipt)(&w.sent) }
+
 // Watch sends a local watcher's Watch, and records it.
 func (t *Outgoing) Watch(who, watcher *actor.PID) {
 	w, crowded := t.add(&watch{watcher: watcher.Id, who: who})
@@ -86,6 +90,7 @@ func (t *Outgoing) add(w *watch) (kept *watch, crowded bool) {
 		}
 	}
 	t.byName[w.name()] = append(t.byName[w.name()], w)
+	w.receipt().Hold(w)
 	t.size++
 	if t.size < t.sweepAt {
 		return w, false
@@ -96,7 +101,7 @@ func (t *Outgoing) add(w *watch) (kept *watch, crowded bool) {
 
 // sweep unwatches for the watchers that have stopped, which protoactor does not do.
 func (t *Outgoing) sweep() {
-	for _, w := range t.matching(func(*watch) bool { return true }) {
+	for _, w := range t.all() {
 		if _, alive := t.node.System.ProcessRegistry.GetLocal(w.watcher); !alive {
 			t.Unwatch(w.who, t.node.System.NewLocalPID(w.watcher))
 		}
@@ -115,6 +120,7 @@ func (t *Outgoing) take(w *watch) bool {
 		if other != w {
 			continue
 		}
+		w.receipt().Release()
 		t.size--
 		if len(list) == 1 {
 			delete(t.byName, w.name())
@@ -218,22 +224,17 @@ func (t *Outgoing) named(name watchName, match func(*watch) bool) []*watch {
 
 // Down sends Terminated to the watchers of a session that has ended.
 func (t *Outgoing) Down(e *endpoint.Endpoint) {
-	for _, w := range t.matching(func(w *watch) bool { return w.sent.Endpoint() == e }) {
+	for _, w := range outbound.Holders[*watch](hostapi.Of(e).Outbox()) {
 		t.tell(w, actor.TerminatedReason_AddressTerminated)
 	}
 }
 
-// matching returns all watches that match.
-func (t *Outgoing) matching(match func(*watch) bool) []*watch {
+func (t *Outgoing) all() []*watch {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var found []*watch
+	all := make([]*watch, 0, t.size)
 	for _, list := range t.byName {
-		for _, w := range list {
-			if match(w) {
-				found = append(found, w)
-			}
-		}
+		all = append(all, list...)
 	}
-	return found
+	return all
 }

@@ -108,6 +108,9 @@ type Receipt struct {
 	// waited is how long the message has waited for credit. While it waits, it is the complement of the time at which that began.
 	waited atomic.Int64
 	large  atomic.Int64 // the payload's size, once a large message has left
+
+	state atomic.Uint32 // see holders.go
+	holding
 }
 
 // Transit reports how long the message has waited for credit, and whether it has never got any. size is 0 unless a large message has left.
@@ -139,7 +142,7 @@ func (r *Receipt) Outbox() *Outbox { return r.by.Load() }
 
 // Sign records the outbox, unless the receipt is nil or has one.
 func (r *Receipt) Sign(o *Outbox) {
-	if r != nil {
-		r.by.CompareAndSwap(nil, o)
+	if r != nil && r.by.CompareAndSwap(nil, o) && r.state.Or(receiptSigned) == receiptHeld {
+		o.held.add(r)
 	}
 }
