@@ -33,7 +33,7 @@ var (
 // that was requested by message and is still queued. Messages hold copies of such memory, so they do not keep it in use. The exception
 // is protoactor's own Send to a local actor, of which Free does not know. Other errors: ErrNotAllocated.
 func (n *Node) Free(buf []byte) error {
-	if err := n.memory.Free(buf[:cap(buf)], n.inUse); err != nil {
+	if err := n.memory.Free(buf[:cap(buf)]); err != nil {
 		return fmt.Errorf("free %d bytes: %w", cap(buf), err)
 	}
 	return nil

@@ -1,23 +1,30 @@
 package endpoint
 
 import (
-	"slices"
-
-	"railyard/rail"
+	"railyard/internal/base/mem"
+	"railyard/rma"
 )
 
-// InUse reports whether a region, or an operation that has started and not completed, shares a byte with buf. It visits every
-// open operation.
-func (m *Manager) InUse(buf []byte) bool {
-	endpoints := m.peers.listAll()
-	return m.regions.Overlaps(buf) || slices.ContainsFunc(endpoints, func(e *Endpoint) bool { return e.uses(buf) })
+// This file counts each operation as a user of the node's own memory, so that such memory is not unmapped or recycled under it.
+
+// Memory implements hostapi.Manager.
+func (v managerView) Memory() *mem.Tracker { return &v.m.memory }
+
+// useMemory counts the operation until freeMemory.
+func (o *operation) useMemory(c *rma.OpConfig) {
+	tracker := &o.e.m.memory
+	use := tracker.Add(nil, c.Data)
+	for _, p := range c.Pieces {
+		use = tracker.Add(use, p.Data)
+	}
+	if use != nil {
+		o.memory.Store(use)
+	}
 }
 
-func (e *Endpoint) uses(buf []byte) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.ops.uses(buf)
+// freeMemory precedes the operation's completion, after which its caller may free the memory at once. It may be repeated.
+func (o *operation) freeMemory() {
+	if o.memory.Load() != nil { // much cheaper than a swap
+		o.memory.Swap(nil).End()
+	}
 }
-
-// Kind returns the transport of that name, or nil.
-func (m *Manager) Kind(name string) rail.Kind { return m.cfg.Kinds[name] }

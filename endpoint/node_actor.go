@@ -37,7 +37,7 @@ func (m *Manager) spawnActors() error {
 	}
 	callback.GuardSubscribers(m.cfg.System)
 	m.watcher = m.cfg.System.Root.SpawnPrefix(devices, "railyard-devices-")
-	m.ports = sync.OnceValue(func() *rmaport.Table { return rmaport.NewTable(m.cfg.System, m.node, m.log) })
+	m.ports = sync.OnceValue(func() *rmaport.Table { return rmaport.NewTable(m.cfg.System, m.node, &m.memory, m.log) })
 	props := actor.PropsFromProducer(func() actor.Actor { return &nodeActor{m: m, endpoints: make(map[string]*Endpoint)} })
 	m.node = m.cfg.System.Root.SpawnPrefix(props, "railyard-")
 	return nil

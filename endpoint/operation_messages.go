@@ -7,6 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint/session"
+	"railyard/internal/base/mem"
 	"railyard/rma"
 )
 
@@ -18,7 +19,7 @@ import (
 func (e *Endpoint) PID() *actor.PID { return e.port.PID() }
 
 // CancelOrphanedGets implements hostapi.Manager.
-func (v managerView) CancelOrphanedGets(buf []byte) { v.m.ports().CancelOrphanedGets(buf) }
+func (v managerView) CancelOrphanedGets(into *mem.Tracked) { v.m.ports().CancelOrphanedGets(into) }
 
 // startRequested starts an operation that was requested by message. It is an rmaport.StartFunc.
 func (e *Endpoint) startRequested(c *rma.OpConfig, done func(error)) (cancel func()) {
@@ -28,6 +29,7 @@ func (e *Endpoint) startRequested(c *rma.OpConfig, done func(error)) (cancel fun
 		err = e.enqueue(o, c)
 	}
 	if err != nil {
+		o.freeMemory()
 		done(e.opError(c.Kind, err))
 		return func() {}
 	}

@@ -74,11 +74,5 @@ func (t *operationTable) closed(r *session.Op) { t.open.remove(r) }
 // takeOpen removes and returns the operations that the session has not completed, oldest first.
 func (t *operationTable) takeOpen() []*operation { return t.open.take() }
 
-// uses reports whether an operation that has not completed has a buffer that overlaps buf.
-func (t *operationTable) uses(buf []byte) bool {
-	uses := func(r *session.Op) bool { return r != nil && r.Uses(buf) && !r.User.(*operation).Finished() }
-	return t.open.count > 0 && slices.ContainsFunc(t.open.ring, uses) || slices.ContainsFunc(t.queued, uses)
-}
-
 func (t *operationTable) takeWaiter() *waiter { return t.waiters.Get().(*waiter) }
 func (t *operationTable) putWaiter(w *waiter) { t.waiters.Put(w) }

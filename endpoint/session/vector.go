@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 
-	"railyard/internal/base/mem"
 	"railyard/rma"
 )
 
@@ -46,12 +45,6 @@ func (o *Op) SetPieces(pieces []rma.Piece) {
 		end += uint64(len(p.Data))
 		o.vector.ends[i] = end
 	}
-}
-
-// Uses reports whether the operation's local memory shares a byte with b.
-func (o *Op) Uses(b []byte) bool {
-	overlaps := func(p rma.Piece) bool { return mem.Of(p.Data).Overlaps(mem.Of(b)) }
-	return overlaps(rma.Piece{Data: o.Data}) || o.vector != nil && slices.ContainsFunc(o.vector.pieces, overlaps)
 }
 
 // size returns the operation's length in bytes.

@@ -8,8 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
-	"sort"
 	"strings"
 	"sync"
 	"unsafe"
@@ -29,20 +27,24 @@ var (
 	ErrReleased     = mem.ErrReleased
 )
 
+// Users are those who may use a node's memory.
+type Users struct {
+	Regions    *rma.Table
+	Operations *mem.Tracker
+}
+
+// use reports whether a region from Register, or an operation that has not completed, shares a byte with some tracked memory.
+func (u Users) use(memory []byte, tracked *mem.Tracked) bool {
+	return tracked.InUse() || u.Regions.Overlaps(memory)
+}
+
 // Arena is the node's memory outside the Go heap.
 type Arena struct {
 	mu     sync.RWMutex
-	live   []allocation // by descending address, the order in which the kernel usually maps them
+	live   map[uintptr]allocation // by address
 	closed bool
 	// While kept is set, Close unmaps nothing; due records that it would have.
 	kept, due bool
-}
-
-// find returns the index of the allocation in which b starts, or else the index at which that would be. Called with the lock held.
-func (a *Arena) find(b []byte) (i int, found bool) {
-	start := mem.Of(b).Start
-	i = sort.Search(len(a.live), func(i int) bool { return mem.Of(a.live[i].pages).Start <= start })
-	return i, i < len(a.live) && start < mem.Of(a.live[i].pages).End
 }
 
 // Len returns the number of mappings.
@@ -53,15 +55,15 @@ func (a *Arena) Len() int {
 }
 
 // Alloc maps size bytes of zeros.
-func (a *Arena) Alloc(size int, regions *rma.Table) ([]byte, error) {
-	local, err := a.mapPages(size, regions, false)
+func (a *Arena) Alloc(size int, users Users) ([]byte, error) {
+	local, err := a.mapPages(size, users, false)
 	if err != nil {
 		return nil, err
 	}
 	return local.Bytes(), nil
 }
 
-func (a *Arena) mapPages(size int, regions *rma.Table, pooled bool) (*rma.Region, error) {
+func (a *Arena) mapPages(size int, users Users, pooled bool) (*rma.Region, error) {
 	page := unix.Getpagesize()
 	if size <= 0 || size > math.MaxInt-page {
 		return nil, fmt.Errorf("%w: size %d is not positive", ErrAlloc, size)
@@ -78,10 +80,15 @@ func (a *Arena) mapPages(size int, regions *rma.Table, pooled bool) (*rma.Region
 			ErrAlloc, size, err)
 	}
 	inLargePages(pages)
-	local := regions.Local(pages[:size:size])
-	i, _ := a.find(pages)
-	a.live = slices.Insert(a.live, i, allocation{pages, local, pooled})
-	return local, nil
+	fresh := allocation{pages: pages, local: users.Regions.Local(pages[:size:size]), users: users}
+	if !pooled {
+		fresh.tracked = users.Operations.Track(pages[:size])
+	}
+	if a.live == nil {
+		a.live = make(map[uintptr]allocation)
+	}
+	a.live[mem.Of(pages).Start] = fresh
+	return fresh.local, nil
 }
 
 // MessageMemory returns n uninitialized bytes of the Go heap for a large message: clearing them would take half as long as receiving them.
@@ -102,12 +109,12 @@ func (a *Arena) Close(free, inUse bool) error {
 		return nil
 	}
 	var errs []error
-	a.live = slices.DeleteFunc(a.live, func(each allocation) bool {
-		if !each.pooled {
+	for address, each := range a.live {
+		if !each.pooled() {
 			errs = append(errs, each.free())
+			delete(a.live, address)
 		}
-		return !each.pooled
-	})
+	}
 	return errors.Join(errs...)
 }
 
@@ -116,11 +123,18 @@ type allocation struct {
 	pages []byte
 	// local lets RDMA rails access the memory in place.
 	local *rma.Region
-	// pooled memory belongs to a Pool, which frees it after its last buffer, even if that is after Shutdown.
-	pooled bool
+	users Users
+	// tracked is nil for the memory of a Pool, which tracks each buffer.
+	tracked *mem.Tracked
 }
 
+// pooled reports whether the memory belongs to a Pool, which frees it after its last buffer, even if that is after Shutdown.
+func (a allocation) pooled() bool { return a.tracked == nil }
+
 func (a allocation) free() error {
+	if !a.pooled() {
+		a.users.Operations.Forget(a.tracked)
+	}
 	_ = a.local.Revoke() // a failed device keeps its own reference to the pages, so they may be unmapped regardless
 	if err := unix.Munmap(a.pages); err != nil {
 		return fmt.Errorf("could not unmap %d bytes: %w", len(a.pages), err)
@@ -128,24 +142,23 @@ func (a allocation) free() error {
 	return nil
 }
 
-// Free unmaps an allocation, unless inUse reports true for it.
-func (a *Arena) Free(buf []byte, inUse func([]byte) bool) error {
+// Free unmaps an allocation, unless it is in use.
+func (a *Arena) Free(buf []byte) error {
 	a.mu.Lock()
-	i, ok := a.find(buf)
-	if !ok || a.live[i].pooled || mem.Of(buf) != mem.Of(a.live[i].local.Bytes()) {
+	found, ok := a.live[mem.Of(buf).Start]
+	if !ok || found.pooled() || len(buf) != len(found.local.Bytes()) {
 		a.mu.Unlock()
 		return ErrNotAllocated
 	}
-	if inUse(buf) {
+	if found.users.use(buf, found.tracked) {
 		a.mu.Unlock()
 		return ErrInUse
 	}
-	return a.freeAndUnlock(i)
+	return a.freeAndUnlock(found)
 }
 
-func (a *Arena) freeAndUnlock(i int) error {
-	found := a.live[i]
-	a.live = slices.Delete(a.live, i, i+1)
+func (a *Arena) freeAndUnlock(found allocation) error {
+	delete(a.live, mem.Of(found.pages).Start)
 	a.mu.Unlock()
 	return found.free()
 }
@@ -153,8 +166,7 @@ func (a *Arena) freeAndUnlock(i int) error {
 // freePool unmaps memory of a Pool.
 func (a *Arena) freePool(memory *rma.Region) error {
 	a.mu.Lock()
-	i, _ := a.find(memory.Bytes())
-	return a.freeAndUnlock(i)
+	return a.freeAndUnlock(a.live[mem.Of(memory.Bytes()).Start])
 }
 
 // Keep defers the unmapping of Close until release is called.

@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/actors/internal/extent"
+	"railyard/internal/base/mem"
 	"railyard/rma"
 )
 
@@ -32,7 +33,8 @@ type Buffer struct {
 	cause    error     // why it has ended, or nil
 	users    int       // calls of Use in progress
 	revoked  bool      // it has ended, and no peer can access it; the last user recycles it
-	shared   bool      // the application has seen the memory, and may have passed it to an operation
+	// tracked is set once the application has seen the memory, and so may pass it to an operation.
+	tracked *mem.Tracked
 	// joins cover the buffer's memory, with at most these rights.
 	joins  map[*Buffer]struct{}
 	rights rma.Rights
@@ -76,8 +78,16 @@ func (b *Buffer) Bytes() ([]byte, error) {
 	if b.cause != nil {
 		return nil, b.cause
 	}
-	b.shared = true
-	return b.memory(), nil
+	return b.share(), nil
+}
+
+// share returns the memory for the application. Called with the lock held.
+func (b *Buffer) share() []byte {
+	memory := b.memory()
+	if b.tracked == nil {
+		b.tracked = b.pool.node.Users.Operations.Track(memory)
+	}
+	return memory
 }
 
 // Use calls f with the memory, which is not recycled meanwhile.
@@ -87,10 +97,11 @@ func (b *Buffer) Use(f func(memory []byte) error) error {
 		defer b.mu.Unlock()
 		return b.cause
 	}
-	b.users, b.shared = b.users+1, true
+	b.users++
+	memory := b.share()
 	b.mu.Unlock()
 	defer b.recycleAfter(func() { b.users-- })
-	return f(b.memory())
+	return f(memory)
 }
 
 // Seal replaces the key by a read-only one. After an error the buffer has ended.
@@ -172,7 +183,7 @@ func (b *Buffer) revoke() error {
 func (b *Buffer) recycleAfter(change func()) {
 	b.mu.Lock()
 	change()
-	free, shared := b.revoked && b.users == 0, b.shared
+	free, shared := b.revoked && b.users == 0, b.tracked != nil
 	b.mu.Unlock()
 	switch {
 	case free && shared:

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/base/mem"
 	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
@@ -22,7 +23,7 @@ func TestMemoryInLargePages(t *testing.T) {
 	t.Setenv("GODEBUG", "disablethp=1,disablethp=0")
 	var a Arena
 	for size, large := range map[int]bool{4096: false, 8 << 20: true} {
-		mem, err := a.Alloc(size, rma.NewTable(nil, 0))
+		mem, err := a.Alloc(size, Users{rma.NewTable(nil, 0), new(mem.Tracker)})
 		require.NoError(t, err)
 		assert.Equal(t, large && none == nil, advised(t, mem), "%d bytes", size)
 	}
@@ -54,7 +55,7 @@ func advised(t *testing.T, mem []byte) bool {
 func TestDisableTHPIsRespected(t *testing.T) {
 	t.Setenv("GODEBUG", "gctrace=0,disablethp=1")
 	var a Arena
-	mem, err := a.Alloc(4*largePage, rma.NewTable(nil, 0))
+	mem, err := a.Alloc(4*largePage, Users{rma.NewTable(nil, 0), new(mem.Tracker)})
 	require.NoError(t, err)
 	assert.False(t, advised(t, mem))
 	require.NoError(t, a.Close(true, false))

@@ -13,6 +13,7 @@ import (
 
 	"railyard/actors/internal/extent"
 	"railyard/internal/base/cause"
+	"railyard/internal/base/mem"
 	"railyard/rma"
 )
 
@@ -21,7 +22,7 @@ type Node struct {
 	System  *actor.ActorSystem
 	Log     *zap.Logger
 	Arena   *Arena
-	Regions *rma.Table
+	Users   Users
 	Running context.Context // ends with the node
 	// IsLocal reports whether an address is this node's. LocalID translates the id by which peers know a local actor.
 	IsLocal func(address string) bool
@@ -29,9 +30,8 @@ type Node struct {
 	// PostTo delivers a system message to a local process. Watching reports whether a local process watches a remote one.
 	PostTo   func(p actor.Process, id string, message any)
 	Watching func(watcher, watchee string) bool
-	// InUse reports whether an operation of this node has some of the memory as its source or destination.
-	InUse              func(memory []byte) bool
-	CancelOrphanedGets func(memory []byte)
+	// CancelOrphanedGets is that of hostapi.Manager.
+	CancelOrphanedGets func(into *mem.Tracked)
 }
 
 // Stats is actors.PoolStats.
@@ -76,7 +76,7 @@ func New(n *Node, limit int, clears bool) (*Pool, error) {
 	if limit <= 0 {
 		return nil, fmt.Errorf("%w: PoolConfig.Limit is %d, and must be positive", ErrAlloc, limit)
 	}
-	memory, err := n.Arena.mapPages(pagesOf(limit)*pageSize, n.Regions, true)
+	memory, err := n.Arena.mapPages(pagesOf(limit)*pageSize, n.Users, true)
 	if err != nil {
 		return nil, err
 	}
@@ -244,11 +244,12 @@ const (
 // putWhenUnused recycles a buffer once no put or get of this node has it as its source or destination. A get whose requester has
 // ended too is canceled: nobody can read its data, and a dead peer would keep the memory from the pool for the whole outage.
 func (p *Pool) putWhenUnused(b *Buffer, pause time.Duration) {
-	if p.node.InUse(b.memory()) {
-		p.node.CancelOrphanedGets(b.memory())
+	if p.node.Users.use(b.memory(), b.tracked) {
+		p.node.CancelOrphanedGets(b.tracked)
 		time.AfterFunc(pause, func() { p.putWhenUnused(b, min(2*pause, maxRecyclePause)) })
 		return
 	}
+	p.node.Users.Operations.Forget(b.tracked)
 	p.put(b.extent)
 }
 

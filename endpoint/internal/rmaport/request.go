@@ -20,27 +20,32 @@ type key struct {
 type request struct {
 	key
 	from requester
-	dst  []mem.Span // of a get
+	dst  []*mem.Tracked // of a get
 
 	// Owner of the rest: Table.mu.
 	cancel   func() // nil until the operation has started
 	canceled bool
 }
 
-// destinationOf returns the local memory that an operation writes.
-func destinationOf(c *rma.OpConfig) []mem.Span {
+// destinationOf returns the tracked memory that an operation writes.
+func (t *Table) destinationOf(c *rma.OpConfig) (dst []*mem.Tracked) {
 	if c.Kind != rma.GetOp {
 		return nil
 	}
-	dst := append(make([]mem.Span, 0, 1+len(c.Pieces)), mem.Of(c.Data))
-	for _, p := range c.Pieces {
-		dst = append(dst, mem.Of(p.Data))
+	add := func(b []byte) {
+		if into := t.memory.Find(b); into != nil {
+			dst = append(dst, into)
+		}
 	}
-	return dst
+	add(c.Data)
+	for _, p := range c.Pieces {
+		add(p.Data)
+	}
+	return slices.Compact(dst)
 }
 
 func (t *Table) begin(sender *actor.PID, p *Port, id uint64, c *rma.OpConfig, start StartFunc) {
-	req := &request{key: key{t.nameOf(sender), p, id}, dst: destinationOf(c)}
+	req := &request{key: key{t.nameOf(sender), p, id}, dst: t.destinationOf(c)}
 	if err := t.admit(sender, req); err != nil {
 		t.finish(req, failure(c.Kind, p.peer, err))
 		return
@@ -72,8 +77,11 @@ func (t *Table) insert(req *request) error {
 		return rma.ErrDuplicateID
 	}
 	t.byID[req.key] = req
-	if req.dst != nil {
-		t.gets[req] = struct{}{}
+	for _, into := range req.dst {
+		if t.gets[into] == nil {
+			t.gets[into] = make(map[*request]struct{})
+		}
+		t.gets[into][req] = struct{}{}
 	}
 	return nil
 }
@@ -83,7 +91,11 @@ func (t *Table) finish(req *request, err error) {
 	if t.byID[req.key] == req {
 		delete(t.byID, req.key)
 	}
-	delete(t.gets, req)
+	for _, into := range req.dst {
+		if delete(t.gets[into], req); len(t.gets[into]) == 0 {
+			delete(t.gets, into)
+		}
+	}
 	if shared := req.from.shared; shared != nil {
 		if shared.pending--; shared.pending == 0 {
 			delete(t.outboxes, req.sender)
@@ -106,12 +118,12 @@ func (t *Table) cancel(sender *actor.PID, p *Port, id uint64) {
 	run(due)
 }
 
-// CancelOrphanedGets cancels the orphans that write to buf. It does not wait for them.
-func (t *Table) CancelOrphanedGets(buf []byte) {
+// CancelOrphanedGets cancels the orphans that write to some memory. It does not wait for them.
+func (t *Table) CancelOrphanedGets(into *mem.Tracked) {
 	var due []func()
 	t.mu.Lock()
-	for req := range t.gets {
-		if slices.ContainsFunc(req.dst, mem.Of(buf).Overlaps) && !t.awaits(&req.from) {
+	for req := range t.gets[into] {
+		if !t.awaits(&req.from) {
 			due = req.markCanceled(due)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/internal/base/mem"
 	"railyard/internal/protoactor"
 	"railyard/internal/protoactor/local"
 	"railyard/rma"
@@ -15,13 +16,14 @@ import (
 // Table holds the operations that are requested from any endpoint of a node. A request is removed when it completes.
 type Table struct {
 	system *actor.ActorSystem
+	memory *mem.Tracker
 	log    *zap.Logger
 	prefix string // of the ids of the node's ports
 
 	mu       sync.Mutex
 	outboxes map[name]*sharedOutbox
-	byID     map[key]*request      // an orphan stays until its ID is used again
-	gets     map[*request]struct{} // also those whose ID was used again
+	byID     map[key]*request                       // an orphan stays until its ID is used again
+	gets     map[*mem.Tracked]map[*request]struct{} // by destination; also those whose ID was used again
 }
 
 // name identifies a PID. The address is empty for a local one, which may have been made before the node had its address.
@@ -29,9 +31,9 @@ type name struct{ address, id string }
 
 // NewTable returns the table for the endpoints whose actors are children of parent. It follows the system's events for as long as the
 // system lives, since requests are answered after the node has shut down too.
-func NewTable(system *actor.ActorSystem, parent *actor.PID, log *zap.Logger) *Table {
-	t := &Table{system: system, log: log, prefix: parent.Id + "/", outboxes: make(map[name]*sharedOutbox),
-		byID: make(map[key]*request), gets: make(map[*request]struct{})}
+func NewTable(system *actor.ActorSystem, parent *actor.PID, memory *mem.Tracker, log *zap.Logger) *Table {
+	t := &Table{system: system, memory: memory, log: log, prefix: parent.Id + "/", outboxes: make(map[name]*sharedOutbox),
+		byID: make(map[key]*request), gets: make(map[*mem.Tracked]map[*request]struct{})}
 	system.EventStream.Subscribe(t.handleEvent)
 	return t
 }

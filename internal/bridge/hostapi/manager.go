@@ -3,6 +3,7 @@ package hostapi
 import (
 	"time"
 
+	"railyard/internal/base/mem"
 	"railyard/internal/flow/outbound"
 	"railyard/wire"
 )
@@ -18,8 +19,10 @@ type Manager interface {
 	Redial(address string)
 	// SaidGoodbye reports whether that process at address has said goodbye, and has not connected since.
 	SaidGoodbye(address string, process wire.NodeID) bool
-	// CancelOrphanedGets cancels the gets into buf that were requested by message, and whose requester has stopped or was restarted.
-	CancelOrphanedGets(buf []byte)
+	// Memory returns the tracker in which each put and get counts as a user of its local memory, from its start to its completion.
+	Memory() *mem.Tracker
+	// CancelOrphanedGets cancels the gets into some memory that were requested by message, and whose requester has stopped or was restarted.
+	CancelOrphanedGets(into *mem.Tracked)
 	// AnnounceReady tells the peers that have a session that the [Starter] has become ready.
 	AnnounceReady()
 	// RefuseLatePuts applies the shutdown's phase to the puts of all peers. It reports whether the notification of a put that came in time
