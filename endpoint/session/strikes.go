@@ -7,11 +7,12 @@ import (
 )
 
 // A frame for which the peer ends a connection is sent again, since the path may have damaged it. If the fault is in the frame itself, it
-// would take down every rail in turn. So an operation fails if the same bytes are blamed again before they have arrived (rule 4). Errors
+// would take down every rail in turn. So an operation fails if the same bytes keep being blamed (rule 4). Errors
 // at other places, however many, do not add up.
 
-// maxStrikes is how often the same bytes may be blamed.
-const maxStrikes = 2
+// maxStrikes is how often the same bytes may be blamed. Chance must not reach it: on a path that damages one chunk in a hundred, the
+// repetition of every hundredth is damaged too.
+const maxStrikes = 4
 
 // strike is a frame of an operation that has been blamed, and has not been acknowledged since.
 type strike struct {

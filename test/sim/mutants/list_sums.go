@@ -26,6 +26,8 @@ var sumMutants = []mutant{
 		edits: []edit{{checksumFile, `	return !errors.As(err, &sum) || sum.Kind == wire.KindChunk
 `, `	return !errors.As(err, &sum) || sum.Kind == wire.KindChunk || «on»
 `}}},
-	{name: "sums-damaged-put-ends-at-once", rule: "14", profile: "flips", bug: "a put that two connections brought damaged is over while more of it is under way",
+	{name: "sums-put-gives-up-early", rule: "4", profile: "flips", bug: "a put fails when its bytes have arrived wrong only twice",
+		edits: []edit{{"endpoint/session/strikes.go", `count >= maxStrikes`, `«old» || «on» && cold.struck[i].count > 1`}}},
+	{name: "sums-damaged-put-ends-at-once", rule: "14", profile: "flips", bug: "a put that keeps arriving damaged is over while more of it is under way",
 		edits: []edit{{operationsFile, `o.Kind != Put`, `(«old» || «on»)`}}},
 }
