@@ -2,6 +2,7 @@ package nics
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
 	"strings"
 	"sync"
@@ -16,6 +17,7 @@ import (
 
 	"railyard/rail"
 	"railyard/rail/railtest"
+	"railyard/wire"
 )
 
 const removeAfter = 10 * time.Second
@@ -213,5 +215,18 @@ func TestPinnedListenerOpensOnDemandAndClosesWithTheTracker(t *testing.T) {
 		synctest.Wait()
 		require.Zero(t, f.serving.Load())
 		require.Zero(t, tracker.PinnedPort(a, true))
+	})
+}
+
+func TestNICsThatNoHandshakeCouldListAreLeftOutWithAWarning(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var nics []string
+		for i := range wire.MaxDevices + 1 {
+			nics = append(nics, fmt.Sprintf("eth%d 10.%d.%d.1/24", i, i/256, i%256))
+		}
+		now := newFixture(nics...).start(t).Snapshot()
+		require.Len(t, now.Devices, wire.MaxDevices)
+		require.Len(t, now.Warnings(), 1)
+		require.ErrorIs(t, now.Warnings()[0].Cause, errTooManyDevices)
 	})
 }

@@ -119,6 +119,7 @@ func TestWrongUsageIsOneLineAndCode2(t *testing.T) {
 		"top 127.0.0.1:1":                        "needs a terminal",
 		"top 127.0.0.1:1 --json":                 "requires --once",
 		"top 127.0.0.1:1 --token-file nowhere":   "nowhere",
+		"top 127.0.0.1:1 --token-file /dev/zero": "the limit of 16 MiB",
 		"completion tcsh":                        `unsupported shell "tcsh"`,
 		"completion":                             "name a shell",
 		"version now":                            `unexpected argument "now"`,
