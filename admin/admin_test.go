@@ -282,7 +282,9 @@ func TestATokenIsAskedFor(t *testing.T) {
 	}
 	assert.Equal(t, http.StatusUnauthorized, get(nil))
 	assert.Equal(t, http.StatusUnauthorized, get(bearer("0123456789abcdef-wrong")))
-	assert.Equal(t, http.StatusUnauthorized, get(func(r *http.Request) { r.AddCookie(&http.Cookie{Name: cookieName, Value: token}) }))
+	assert.Equal(t, http.StatusUnauthorized, get(func(r *http.Request) {
+		r.AddCookie(&http.Cookie{Name: newGuard(token).cookie, Value: token})
+	}))
 	assert.Equal(t, http.StatusOK, get(bearer(token)))
 	assert.Equal(t, http.StatusOK, get(func(r *http.Request) { bearer(token)(r); r.Host = "node.example" }), "any name will do")
 
@@ -307,6 +309,10 @@ func TestATokenIsAskedFor(t *testing.T) {
 	assert.NotContains(t, cookie, token)
 	pass := func(r *http.Request) { r.Header.Set("Cookie", strings.SplitN(cookie, ";", 2)[0]) }
 	assert.Equal(t, http.StatusOK, get(pass))
+	for _, method := range []string{"GET", "POST"} {
+		code, _, h = ask(t, method, l.URL()+"login", "", pass)
+		assert.Equal(t, "303 /", fmt.Sprint(code, " ", h.Get("Location")))
+	}
 	for i := range 30 {
 		form("nonsense")
 		assert.Equal(t, http.StatusUnauthorized, get(bearer(strings.Repeat("x", i))))

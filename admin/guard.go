@@ -12,7 +12,6 @@ import (
 )
 
 const (
-	cookieName = "railyard"
 	// policy lets the page use what comes from here, and nothing else; nobody may put it into a frame.
 	policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; " +
 		"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
@@ -22,8 +21,10 @@ const (
 // any client can lock the operator out. The token's length is the defense.
 type guard struct {
 	token []byte // hashed; nil: none
-	pass  string // the cookie of who has shown it
-	cross *http.CrossOriginProtection
+	// cookie and pass are the name and value of the cookie of who has shown it. A browser shares cookies among the ports of a host, so
+	// each token has its own name.
+	cookie, pass string
+	cross        *http.CrossOriginProtection
 }
 
 func newGuard(token string) *guard {
@@ -34,6 +35,8 @@ func newGuard(token string) *guard {
 		mac := hmac.New(sha256.New, []byte(token))
 		_, _ = mac.Write([]byte("railyard admin page")) // a hash takes everything
 		g.pass = hex.EncodeToString(mac.Sum(nil))
+		name := sha256.Sum256([]byte(g.pass))
+		g.cookie = "railyard-" + hex.EncodeToString(name[:4])
 	}
 	return g
 }
@@ -98,7 +101,7 @@ func local(host string) bool {
 
 // known tells whether the request shows the token, or the cookie that it earned.
 func (g *guard) known(r *http.Request) bool {
-	if c, err := r.Cookie(cookieName); err == nil && subtle.ConstantTimeCompare([]byte(c.Value), []byte(g.pass)) == 1 {
+	if c, err := r.Cookie(g.cookie); err == nil && subtle.ConstantTimeCompare([]byte(c.Value), []byte(g.pass)) == 1 {
 		return true
 	}
 	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
@@ -117,7 +120,7 @@ func (g *guard) login(w http.ResponseWriter, r *http.Request) {
 		g.ask(w, r)
 		return
 	}
-	http.SetCookie(w, &http.Cookie{Name: cookieName, Value: g.pass, Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode})
+	http.SetCookie(w, &http.Cookie{Name: g.cookie, Value: g.pass, Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode})
 	http.Redirect(w, r, "/", http.StatusSeeOther)
 }
 
@@ -133,7 +136,7 @@ func (g *guard) ask(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusUnauthorized)
 	wrong := ""
 	if r.Method == http.MethodPost {
-		wrong = `<p role="alert">Invalid token.</p>`
+		wrong = `<p class="alert" role="alert">Invalid token.</p>`
 	}
 	_, _ = w.Write([]byte(`<!doctype html><html lang="en"><head><meta charset="utf-8"><title>Railyard</title>
 <meta name="viewport" content="width=device-width"><link rel="icon" href="/icon.svg"><link rel="stylesheet" href="/page.css"></head>

@@ -38,6 +38,8 @@ func (s *Server) handler(scrape http.Handler) http.Handler {
 	}
 	index, _ := fs.ReadFile(files, "page/index.html") // it is embedded
 	mux.Handle("GET /{$}", file("index.html", index))
+	mux.Handle("GET /login", http.RedirectHandler("/", http.StatusSeeOther)) // the guard answers those who are not signed in
+	mux.Handle("POST /login", http.RedirectHandler("/", http.StatusSeeOther))
 	mux.HandleFunc("GET /api/state", s.serveState)
 	mux.HandleFunc("GET /api/stream", s.serveStream)
 	mux.HandleFunc("POST /api/drain", s.serveDrain)
@@ -115,7 +117,8 @@ func (s *Server) serveState(w http.ResponseWriter, _ *http.Request) {
 	_, _ = w.Write(append(text[:len(text):len(text)], '\n'))
 }
 
-// serveStream sends a snapshot whenever there is a new one. A viewer that does not take one in time is let go of.
+// serveStream sends a snapshot whenever there is a new one. A comment says in how many milliseconds the next is due, so that the page
+// knows when it has missed one. A viewer that does not take one in time is let go of.
 func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) {
 	select {
 	case s.viewers <- struct{}{}:
@@ -143,7 +146,7 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) {
 		if number != last {
 			last = number
 			_ = control.SetWriteDeadline(time.Now().Add(writeLimit)) // where there is none, the system's is
-			if _, err := fmt.Fprintf(w, "id: %d\ndata: %s\n\n", number, text); err != nil {
+			if _, err := fmt.Fprintf(w, "id: %d\n: next %d\ndata: %s\n\n", number, left.Milliseconds(), text); err != nil {
 				return
 			}
 			if err := control.Flush(); err != nil {

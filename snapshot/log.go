@@ -32,7 +32,8 @@ type Event struct {
 	StallMs    float64   `json:"stall_ms,omitempty"`
 }
 
-// Failover is one rail failure, from detection to recovery.
+// Failover is one rail failure, from detection to recovery. If all rails to a peer fall silent and return, none has failed, and the
+// outage has one entry, for the rail that answers first.
 type Failover struct {
 	At         time.Time `json:"at"`
 	Peer       string    `json:"peer"`
@@ -52,6 +53,8 @@ type Failover struct {
 	// StallMs is the part of GapMs for which traffic waited. It is nil while that is, and in the status of v0.8.0 or earlier.
 	StallMs *float64 `json:"stall_ms,omitempty"`
 }
+
+const allSilent = "no answer on any rail"
 
 // over says that nothing more will come of it.
 func (f *Failover) over() bool { return f.Ended || f.GapMs != nil && f.OutageMs != nil }
@@ -129,6 +132,11 @@ func (l *Log) follow(e rail.Event, entry Event) {
 			f.StallMs = &entry.StallMs
 			l.settle(name, f)
 		}
+	case rail.RailTrusted:
+		if e.Stall > 0 {
+			l.keep(&Failover{At: e.At.Add(-e.Stall), Peer: e.Peer, Rail: entry.Rail, Local: e.Local, Remote: e.Remote, Generation: entry.Generation,
+				Cause: allSilent, GapMs: &entry.StallMs, OutageMs: &entry.StallMs, StallMs: &entry.StallMs})
+		}
 	case rail.RailRejoined:
 		if f != nil {
 			f.OutageMs = &entry.OutageMs
@@ -156,6 +164,10 @@ func (l *Log) begin(name railName, e Event) {
 		f.GapMs, f.Rerouted = &r.GapMs, r.Rerouted
 		f.StallMs = &r.StallMs
 	}
+	l.keep(f)
+}
+
+func (l *Log) keep(f *Failover) {
 	if len(l.failovers) == keptFailovers {
 		for _, old := range l.failovers[:keptFailovers/4] { // one that began after its peer's EndpointDown is never closed
 			if name := (railName{old.Peer, wire.RailID(old.Rail)}); l.open[name] == old {
@@ -194,7 +206,7 @@ func (l *Log) endAll(peer string) {
 	}
 }
 
-// Fill puts the newest events and failovers into a snapshot.
+// Fill puts the newest events and failovers into a snapshot, and an open one for each of its peers whose rails are all silent.
 func (l *Log) Fill(n *Node) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -206,6 +218,16 @@ func (l *Log) Fill(n *Node) {
 	for _, f := range l.failovers[max(0, len(l.failovers)-ShownFailovers):] {
 		n.Failovers = append(n.Failovers, *f)
 	}
+	for i := range n.Endpoints {
+		e := &n.Endpoints[i]
+		suspect := slices.IndexFunc(e.Rails, func(r Rail) bool { return r.State == rail.Suspect })
+		if suspect >= 0 && !slices.ContainsFunc(e.Rails, func(r Rail) bool { return r.Working() }) {
+			r := &e.Rails[suspect]
+			n.Failovers = append(n.Failovers, Failover{At: n.At.Add(-time.Duration(r.Since) * time.Millisecond), Peer: e.Peer, Rail: r.ID,
+				Local: r.Local, Remote: r.Remote, Generation: r.Generation, Cause: allSilent, InFlight: r.InFlight})
+		}
+	}
+	n.Failovers = n.Failovers[max(0, len(n.Failovers)-ShownFailovers):]
 }
 
 // Follow takes events until the channel is closed.

@@ -134,3 +134,21 @@ func TestBuilds(t *testing.T) {
 	assert.Equal(t, "v1.2.3", buildOf(user, true).Version)
 	assert.NotEmpty(t, ThisBuild().Go)
 }
+
+func TestAnOutageOfAllRailsIsOneFailover(t *testing.T) {
+	var log Log
+	healed := time.Now()
+	cut := Node{At: healed, Endpoints: []Endpoint{
+		{Peer: "a", Rails: []Rail{{State: rail.Suspect}, {State: rail.Up}}}, {Peer: "b", Rails: []Rail{{State: rail.Suspect}, {State: rail.Suspect}}},
+	}}
+	log.Fill(&cut)
+	assert.Equal(t, []Failover{{At: healed, Peer: "b", Cause: allSilent}}, cut.Failovers)
+
+	log.Take(rail.Event{Kind: rail.RailTrusted, At: healed, Peer: "b", Rail: 1, Stall: 3 * time.Second})
+	log.Take(rail.Event{Kind: rail.RailTrusted, At: healed, Peer: "b", Rail: 0})
+	var n Node
+	log.Fill(&n)
+	require.Len(t, n.Failovers, 1)
+	assert.Equal(t, healed.Add(-3*time.Second), n.Failovers[0].At)
+	assert.Equal(t, new(3000.0), n.Failovers[0].OutageMs)
+}

@@ -1,30 +1,9 @@
-// The node's overall state, and the tables of actors: backlogs, lost messages, refused calls and restarts.
+// The tables of actors: backlogs, lost messages, refused calls and restarts.
 
 import {Table, say, detailCell, stateCell} from '/table.js';
 import {bytes, count, nanos, perSecond, clock} from '/format.js';
 
 const $ = id => document.getElementById(id);
-
-// sections has the heading that explains each kind of problem.
-const sections = {backlog: 'h-actors', loss: 'h-actors', restart: 'h-actors', memory: 'h-actors', call: 'h-calls', peer: 'h-picture', rail: 'h-picture',
-  cluster: 'h-cluster', shed: 'h-actors'};
-
-// drawState shows the problems that the node reports, and returns a word for them.
-export function drawState(problems) {
-  const [kind, word] = problems.length === 0 ? ['good', 'Healthy'] : problems[0].critical ? ['bad', 'Critical'] : ['warn', 'Warning'];
-  $('state').className = 'card ' + kind;
-  say($('verdict'), word);
-  const list = $('problems'), lines = problems.length ? problems : [{text: 'No failed rail, old backlog, lost message or slow call.'}];
-  while (list.children.length > lines.length) list.lastChild.remove();
-  lines.forEach((p, i) => {
-    const item = list.children[i] ?? list.appendChild(document.createElement('li'));
-    const link = item.firstChild ?? item.appendChild(document.createElement('a'));
-    say(link, p.text);
-    if (sections[p.kind]) link.href = '#' + sections[p.kind];
-    else link.removeAttribute('href');
-  });
-  return word;
-}
 
 export class Actors {
   #backlogs;

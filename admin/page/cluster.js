@@ -5,8 +5,9 @@ import {count, span, moment} from '/format.js';
 
 const $ = id => document.getElementById(id);
 
-const colorOf = {up: 'up', leaving: 'probation', silent: 'down'};
-const urgency = member => ['leaving', 'silent'].indexOf(member.state);
+const colorOf = {up: 'up', leaving: 'probation', no_quorum: 'suspect', silent: 'down', failed: 'down'};
+const stateOf = member => member.state === 'no_quorum' ? 'up, no quorum' : member.state;
+const urgency = member => ['leaving', 'no_quorum', 'silent', 'failed'].indexOf(member.state);
 
 function facts(c, members) {
   const parts = [`members: ${count(members.length)}`];
@@ -18,8 +19,8 @@ function facts(c, members) {
 export class Cluster {
   #now = 0;
 
-  #members = new Table($('members'), 'Members of the cluster, the silent and leaving ones first', [
-    {name: 'Member', id: true, cell: m => m.address}, {name: 'State', draw: (td, m) => stateCell(td, m.state, '', colorOf[m.state] ?? '')},
+  #members = new Table($('members'), 'Members of the cluster, those in trouble first', [
+    {name: 'Member', id: true, cell: m => m.address}, {name: 'State', draw: (td, m) => stateCell(td, stateOf(m), '', colorOf[m.state] ?? '')},
     {name: 'For', number: true, cell: m => span(Math.max(0, this.#now - Date.parse(m.since)))}, {name: 'Since', cell: m => moment(m.since)},
   ]);
 
@@ -33,7 +34,7 @@ export class Cluster {
     $('cluster').hidden = !node.cluster?.quorum && !members.length && !kinds.length;
     this.#now = Date.parse(node.at);
     say($('cluster-facts'), facts(node.cluster, members));
-    this.#members.draw([...members].sort((a, b) => urgency(b) - urgency(a)), m => 'member ' + m.id, 'No members.');
+    this.#members.draw([...members, ...node.failed_members ?? []].sort((a, b) => urgency(b) - urgency(a)), m => 'member ' + m.id, 'No members.');
     $('grains').parentNode.hidden = !kinds.length;
     // Two kinds that are not valid UTF-8 can have the same name here.
     this.#grains.draw(kinds.map((k, i) => ({...k, key: 'kind ' + i})), k => k.key, '');

@@ -57,7 +57,7 @@ export class Model {
       rails, out: diff(t.bytes_out, b.bytes_out), in: diff(t.bytes_in, b.bytes_in),
       sent: diff(t.messages_sent, b.messages_sent), received: diff(t.messages_received, b.messages_received),
       operations: diff(t.operations_completed, b.operations_completed),
-      calls: diff(samples(node.calls?.times), samples(before.calls?.times)),
+      futures: diff(node.calls?.answered_futures ?? 0, before.calls?.answered_futures ?? 0),
       outcomes: outcomeRates(before, node, diff),
       puts: since('put_times'), gets: since('get_times'), messages: since('message_times'),
     };
@@ -81,6 +81,7 @@ export class Model {
           this.history.set(k, h);
         }
         h.local = r.local;
+        h.remote = r.remote;
         const now = this.rail(e.peer, r.rail);
         h.out.push(now.out);
         h.in.push(now.in);

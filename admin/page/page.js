@@ -6,12 +6,14 @@
 //   update(state, node)            draws its state, from the snapshot's panels
 //   railAction(endpoint, rail)     optional: what a press on a rail does, {label, run}; null: nothing
 
-import {Model, ordered, quantiles, works} from '/model.js';
+import {Model, ordered, matches, quantiles, works} from '/model.js';
 import {Picture} from '/picture.js';
 import {NICs} from '/nics.js';
-import {Actors, drawState} from '/actors.js';
+import {Link} from '/link.js';
+import {drawBanner} from '/banner.js';
+import {Actors} from '/actors.js';
 import {Cluster} from '/cluster.js';
-import {Outcomes} from '/outcomes.js';
+import {Outcomes, callsTile} from '/outcomes.js';
 import {Peers} from '/peers.js';
 import {Chart} from '/chart.js';
 import {Table, say, stateCell, detailCell} from '/table.js';
@@ -25,7 +27,8 @@ const peersShown = 12;
 const model = new Model();
 const picture = new Picture($('picture'));
 const chart = new Chart($('chart'), $('legend'));
-const nics = new NICs($('nics'), $('drain-result'), $('drain-force'));
+const link = new Link(take, drawStatements);
+const nics = new NICs(link);
 const panels = [];
 let first = 0; // of the peers that are shown
 let shown = [];
@@ -98,7 +101,7 @@ function drawTiles() {
   tile('Traffic in', r ? rate(r.in) : '–', bytes(t.bytes_in) + ' total');
   tile('Messages sent', r ? perSecond(r.sent) : '–', r?.messages ? 'acknowledged: ' + latency(r.messages) : count(t.messages_sent) + ' total');
   tile('Messages received', r ? perSecond(r.received) : '–', count(t.messages_received) + ' total');
-  tile('Calls', r ? perSecond(r.calls) : '–', latency(quantiles(n.calls?.recent_times.buckets ?? [])));
+  tile('Calls answered', ...callsTile(r, latency(quantiles(n.calls?.recent_times.buckets ?? []))));
   tile('Puts', r?.puts && r ? perSecond(r.puts.total * 1000 / Math.max(1, model.interval ?? 500)) : '0 /s', latency(r?.puts));
   tile('Gets', r?.gets ? perSecond(r.gets.total * 1000 / Math.max(1, model.interval ?? 500)) : '0 /s', latency(r?.gets));
   const open = n.endpoints.reduce((a, e) => a + e.operations_open, 0);
@@ -114,8 +117,12 @@ function drawHead() {
   say($('node-facts'), `${n.address}${n.version === 'unknown' ? '' : ' · version ' + n.version} · up for ${span(Date.parse(n.at) - Date.parse(n.started))}`);
   const rails = n.endpoints.flatMap(e => e.rails), well = rails.filter(works).length;
   say($('health'), `${n.endpoints.length} peer${n.endpoints.length === 1 ? '' : 's'}, ${well} of ${rails.length} rails up`);
-  const state = drawState(n.problems ?? []);
-  document.title = `${n.problems ? state + ' · ' : ''}${well}/${rails.length} rails · ${n.name} · Railyard`;
+}
+
+// drawStatements draws what depends on whether the data is current. It waits for no frame, since a hidden tab gets none.
+function drawStatements() {
+  drawBanner(link, model.node);
+  if (model.node) nics.draw(model.node);
 }
 
 // choosePeers picks the peers that are drawn: a page of them.
@@ -132,15 +139,17 @@ function choosePeers() {
   $('before').disabled = first === 0;
   $('after').disabled = first + shown.length >= all.length;
   say($('where'), all.length ? `${first + 1} to ${first + shown.length} of ${all.length}` : 'none');
-  document.querySelector('.filter label').hidden = model.node.endpoints.length < 2;
+  document.querySelector('.filter label').hidden = model.node.endpoints.length < 2 && !$('find').value;
   document.querySelector('.pager').hidden = all.length <= shown.length && first === 0;
 }
 
 function drawChart() {
   let by = $('group').value;
-  const names = new Set(shown.map(e => e.peer));
+  const connected = new Set(model.node.endpoints.map(e => e.peer)), found = matches($('find').value), histories = [...model.history.values()];
+  const gone = histories.filter(h => !connected.has(h.peer) && found({...h, rails: [h]}));
+  const names = new Set([...shown, ...gone].map(e => e.peer));
   if (!by) by = model.history.size <= 10 ? 'rail' : model.node.endpoints.length <= 10 ? 'peer' : 'local';
-  const several = model.node.endpoints.length > 1;
+  const several = histories.some(h => h.peer !== histories[0].peer);
   const group = {
     rail: h => names.has(h.peer) ? [`${h.peer} ${String(h.rail).padStart(3, '0')}`, several ? `rail ${h.rail} to ${h.name}` : `rail ${h.rail}`] : [null, ''],
     local: h => { const device = h.local.replace(/:\d+$/, ''); return [device, device]; },
@@ -160,6 +169,7 @@ function drawPanels() {
 function drawFirst() {
   choosePeers();
   drawHead();
+  drawStatements();
   actors.draw(model.node);
   drawPanels();
   drawTiles();
@@ -170,8 +180,8 @@ function drawRest() {
   drawChart();
   cluster.draw(model.node);
   outcomes.draw(model.node, model.rates);
-  tables.rails.draw(shown.flatMap(e => e.rails.map(r => ({...r, endpoint: e}))), r => r.endpoint.peer + '|' + r.rail, 'No rails yet.');
-  nics.draw(model.node.nics ?? []);
+  tables.rails.draw(shown.flatMap(e => e.rails.map(r => ({...r, endpoint: e}))), r => r.endpoint.peer + '|' + r.rail,
+    model.node.endpoints.length && !shown.length ? 'No peer or NIC matches.' : 'No rails.');
   peers.draw(model.node.endpoints);
   const failovers = [...model.node.failovers].reverse();
   tables.failovers.draw(failovers, f => `${f.at}|${f.peer}|${f.rail}|${f.generation}`, 'No failovers yet.');
@@ -202,39 +212,13 @@ function redraw() {
   });
 }
 
-// The stream. The browser tries again by itself, but for an answer that is no stream.
-let stream = null, retry = 0;
-function link(kind, text) {
-  $('link').className = 'badge ' + kind;
-  say($('link'), text);
+function take(json) {
+  const node = JSON.parse(visible(json)), before = model.node;
+  model.interval = before ? Date.parse(node.at) - Date.parse(before.at) : 500;
+  model.take(node);
+  redraw();
 }
 
-function open() {
-  clearTimeout(retry);
-  if (stream || document.hidden) return;
-  stream = new EventSource('/api/stream');
-  stream.onmessage = event => {
-    const node = JSON.parse(visible(event.data)), before = model.node;
-    model.interval = before ? Date.parse(node.at) - Date.parse(before.at) : 500;
-    model.take(node);
-    link('good', 'live');
-    redraw();
-  };
-  stream.onerror = () => {
-    link('bad', 'disconnected, retrying');
-    if (stream?.readyState === EventSource.CLOSED) {
-      close();
-      retry = setTimeout(open, 3000);
-    }
-  };
-}
-
-function close() {
-  stream?.close();
-  stream = null;
-}
-
-document.addEventListener('visibilitychange', () => document.hidden ? close() : open());
 $('before').onclick = () => { first = Math.max(0, first - peersShown); redraw(); };
 $('after').onclick = () => { first += shown.length; redraw(); };
 $('find').oninput = () => { first = 0; redraw(); };
@@ -278,14 +262,11 @@ for (const name of names) {
   root.className = 'card';
   root.setAttribute('aria-label', panel.title);
   $('panels').append(root);
-  panel.mount(root, async command => {
-    const answer = await fetch('/panel/' + name, {method: 'POST', body: command});
-    if (!answer.ok) throw new Error((await answer.text()).trim());
-  });
+  panel.mount(root, command => link.post('/panel/' + name, command));
   panels.push({name, panel});
 }
 if (panels.some(p => p.panel.railAction)) {
   say($('picture-hint'), 'Click a cable to cut it, and again to heal it.');
   $('panels').after(document.querySelector('.pair')); // the diagram is then one of the panel's controls
 }
-open();
+link.start();

@@ -53,7 +53,7 @@ func run(ctx context.Context) error {
 			fmt.Printf("FAILED %s: %v\n", view.name, err)
 			continue
 		}
-		fmt.Printf("ok     %s: 80x24, 200x50 in the same run, q\n", view.name)
+		fmt.Printf("ok     %s: 80x24, 200x50 in the same run, a frozen node, q\n", view.name)
 	}
 	fmt.Printf("%d passed, %d failed\n", 2-failed, failed)
 	if failed > 0 {
@@ -64,7 +64,8 @@ func run(ctx context.Context) error {
 
 // see goes through one run of the tool.
 func see(ctx context.Context, t *terminal, colored bool) (err error) {
-	address, end, err := serve()
+	var frozen atomic.Bool
+	address, end, err := serve(&frozen)
 	if err != nil {
 		return err
 	}
@@ -88,6 +89,14 @@ func see(ctx context.Context, t *terminal, colored bool) (err error) {
 	if strings.Contains(raw, "\x1b[31m") != colored {
 		return fmt.Errorf("colors are wanted: %v; the screen is %q", colored, raw)
 	}
+	frozen.Store(true)
+	if err := t.await(ctx, "old data looks old", func(screen string) bool { return strings.Contains(screen, "NO DATA since") }); err != nil {
+		return err
+	}
+	frozen.Store(false)
+	if err := t.shows(ctx, "200x50"); err != nil {
+		return err
+	}
 	if _, err := t.tmux(ctx, "send-keys", "-t", "top", "q"); err != nil {
 		return err
 	}
@@ -96,8 +105,8 @@ func see(ctx context.Context, t *terminal, colored bool) (err error) {
 	})
 }
 
-// serve is a node that is looked at: the first look, the second one, and then it is silent, so that the screen stands still.
-func serve() (address string, end func(), err error) {
+// serve is a node that is looked at: it repeats its second snapshot, so that the screen stands still. Frozen, it does not answer.
+func serve(frozen *atomic.Bool) (address string, end func(), err error) {
 	var texts [2][]byte
 	for i, name := range []string{"before.json", "after.json"} {
 		if texts[i], err = os.ReadFile(filepath.Join(looks, name)); err != nil {
@@ -112,14 +121,14 @@ func serve() (address string, end func(), err error) {
 	var asked atomic.Int64
 	server := &http.Server{ReadHeaderTimeout: patience, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		n := int(asked.Add(1)) - 1
-		if n >= len(texts) {
+		if frozen.Load() {
 			select {
 			case <-over.Done():
 			case <-r.Context().Done():
 			}
 			return
 		}
-		_, _ = w.Write(texts[n])
+		_, _ = w.Write(texts[min(n, 1)])
 	})}
 	done := make(chan struct{})
 	go func() {

@@ -14,7 +14,9 @@ const (
 	kindWidth       = 32
 )
 
-var urgency = map[snapshot.MemberState]int{snapshot.MemberSilent: 2, snapshot.MemberLeaving: 1}
+var urgency = map[snapshot.MemberState]int{
+	snapshot.MemberFailed: 4, snapshot.MemberSilent: 3, snapshot.MemberNoQuorum: 2, snapshot.MemberLeaving: 1,
+}
 
 // cluster draws the node's view of its cluster, if it uses package membership.
 func (d *drawing) cluster(c *snapshot.Cluster) {
@@ -29,27 +31,28 @@ func (d *drawing) cluster(c *snapshot.Cluster) {
 		c.Name, c.Members, state, c.Answering, c.Quorum, c.Failed, c.Left, c.QuorumLosses))
 }
 
-// members returns the members of the node's cluster: first the silent ones, then those that are leaving. The heading counts them, since a
-// terminal may show only a few.
+// members returns the members of the node's cluster: first those in trouble. The heading counts them, since a terminal may show only
+// a few.
 func members(n *snapshot.Node) section {
 	byState := make(map[snapshot.MemberState]int)
 	width := 0
-	for _, m := range n.Members {
+	all := slices.Concat(n.Members, n.FailedMembers)
+	for _, m := range all {
 		byState[m.State]++
 		width = max(width, len([]rune(m.Address)))
 	}
 	width = min(max(width, nameWidth), maxAddressWidth)
-	list := slices.SortedStableFunc(slices.Values(n.Members), func(a, b snapshot.Member) int {
+	list := slices.SortedStableFunc(slices.Values(all), func(a, b snapshot.Member) int {
 		return cmp.Compare(urgency[b.State], urgency[a.State])
 	})
-	const row = "%s %-7s %8s  %s"
+	const row = "%s %-9s %8s  %s"
 	var rows []string
 	for _, m := range list {
 		since := span(max(n.At.Sub(m.Since), 0))
 		rows = append(rows, fmt.Sprintf(row, pad(clip(m.Address, width), width, true), m.State, since, m.Since.Format("Jan _2 15:04:05")))
 	}
-	heading := fmt.Sprintf(row, pad(fmt.Sprintf("MEMBERS (%d)", len(list)), width, true), "STATE", "FOR", "SINCE")
-	for _, state := range []snapshot.MemberState{snapshot.MemberSilent, snapshot.MemberLeaving} {
+	heading := fmt.Sprintf(row, pad(fmt.Sprintf("MEMBERS (%d)", len(n.Members)), width, true), "STATE", "FOR", "SINCE")
+	for _, state := range []snapshot.MemberState{snapshot.MemberFailed, snapshot.MemberSilent, snapshot.MemberNoQuorum, snapshot.MemberLeaving} {
 		if byState[state] > 0 {
 			heading += fmt.Sprintf("  (%d %s)", byState[state], state)
 		}

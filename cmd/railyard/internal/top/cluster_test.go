@@ -61,10 +61,17 @@ func TestCallsThatFailComeFirst(t *testing.T) {
 	before, after := twoLooks()
 	after.At = before.At.Add(time.Second)
 	before.Outcomes = []snapshot.Outcomes{{Answered: 100}}
-	after.Outcomes = []snapshot.Outcomes{{Answered: 150}, {Kind: "cart", Errors: 7}, {Kind: "wallet\x1b", NotRun: 2, Unknown: 3}}
+	after.Outcomes = []snapshot.Outcomes{{Answered: 150, Canceled: 9}, {Kind: "cart", Errors: 7}, {Kind: "wallet\x1b", NotRun: 2, Unknown: 3}}
 	var memory Memory
 	memory.Frame(before)
 	memory.Frame(after)
 	screen := strings.Join(Lines(memory.Frame(after), Screen{Width: 80}), "\n") // a repeated snapshot keeps the rates
-	require.Regexp(t, `ANSWERED +ERRORS +NOT RUN +UNKNOWN\nwallet\\x1b +0 +0 +2 +3\ncart +0 +7 +0 +0\n\(actors\) +50 +0 +0 +0`, screen)
+	require.Regexp(t, `ANSWERED +ERRORS +NOT RUN +UNKNOWN +CANCELED\nwallet\\x1b +0 +0 +2 +3 +0\ncart +0 +7 +0 +0 +0\n\(actors\) +50 +0 +0 +0 +9`, screen)
+}
+
+func TestTheLivingAndTheDeadAreListed(t *testing.T) {
+	_, n := twoLooks()
+	n.Members = []snapshot.Member{{Address: "a:1", State: snapshot.MemberNoQuorum}, {Address: "b:1", State: snapshot.MemberSilent}}
+	n.FailedMembers = []snapshot.Member{{Address: "c:1", State: snapshot.MemberFailed}}
+	require.Regexp(t, `c:1 +failed .*\nb:1 +silent .*\na:1 +no_quorum`, strings.Join(Lines(new(Memory).Frame(n), Screen{Width: 120}), "\n"))
 }

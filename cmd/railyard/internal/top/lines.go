@@ -18,6 +18,7 @@ type Screen struct {
 	Unclipped     bool   // lines may exceed Width, as in a file
 	Scroll        int    // rails that are above the screen
 	Status        string // in place of "live": what is wrong
+	Stale         bool   // the frame is old
 }
 
 // The styles, as terminals know them.
@@ -89,8 +90,15 @@ type drawing struct {
 
 type styledLine struct{ style, text string }
 
-// styled adds a line in one style.
+// styled adds a line in one style, which is dim if the frame is old.
 func (d *drawing) styled(style, text string) {
+	if d.Stale {
+		style = dim
+	}
+	d.add(style, text)
+}
+
+func (d *drawing) add(style, text string) {
 	text = escape.Text(text)
 	if !d.Unclipped {
 		text = clip(text, d.Width)
@@ -101,17 +109,28 @@ func (d *drawing) styled(style, text string) {
 	d.lines = append(d.lines, strings.TrimRight(text, " "))
 }
 
-func (d *drawing) top(f *Frame) {
+func noDataSince(n *snapshot.Node) string { return "NO DATA since " + n.At.Format("Jan _2 15:04:05") }
+
+// status draws the line that says whether the frame is current.
+func (d *drawing) status(f *Frame) {
 	n := f.Node
+	if d.Stale {
+		d.add(head+";"+red, noDataSince(n)+": "+cmp.Or(d.Status, "the node does not answer; retrying"))
+		return
+	}
 	status, style := "live", green
 	if d.Status != "" {
 		status, style = d.Status, red
 	}
-	title := fmt.Sprintf("railyard %s  %s  up %s  version %s", n.Name, n.Address, span(f.uptime()), n.Version)
-	d.styled(bold, title)
 	well, all := f.working()
-	d.styled(style, fmt.Sprintf("%s  %s  peers %d  rails up %d/%d  regions %d", n.At.Format("15:04:05"), status,
+	d.add(style, fmt.Sprintf("%s  %s  peers %d  rails up %d/%d  regions %d", n.At.Format("15:04:05"), status,
 		len(n.Endpoints), well, all, n.Regions.Live))
+}
+
+func (d *drawing) top(f *Frame) {
+	n := f.Node
+	d.styled(bold, fmt.Sprintf("railyard %s  %s  up %s  version %s", n.Name, n.Address, span(f.uptime()), n.Version))
+	d.status(f)
 	d.problems(n.Problems)
 	d.styled(plain, fmt.Sprintf("out %s  in %s  messages out %s/s in %s/s  ops %s/s  pending %d", rate(f.out), rate(f.in),
 		count(f.sent), count(f.received), count(f.operations), f.open()))
@@ -133,7 +152,9 @@ func (d *drawing) top(f *Frame) {
 	}
 	d.styled(plain, "latency p50 / p99: "+strings.Join(times, ", "))
 	d.memory(n.Memory)
-	d.cluster(&n.Cluster)
+	cluster := n.Cluster
+	cluster.Members = max(cluster.Members, len(n.Members)) // a member without a quorum is not in its own view
+	d.cluster(&cluster)
 	d.redundancy(n.Endpoints)
 	for _, line := range protocols(n.Endpoints) {
 		d.styled(plain, line)

@@ -10,8 +10,8 @@ import (
 
 // outcomeRates are the calls per second to one kind of grain, or to PIDs.
 type outcomeRates struct {
-	kind                              string
-	answered, errors, notRun, unknown float64
+	kind                                        string
+	answered, errors, notRun, unknown, canceled float64
 }
 
 func (f *Frame) compareOutcomes(before []snapshot.Outcomes) {
@@ -22,7 +22,7 @@ func (f *Frame) compareOutcomes(before []snapshot.Outcomes) {
 		}
 		f.outcomes = append(f.outcomes, outcomeRates{
 			kind: now.Kind, answered: f.rate(now.Answered, was.Answered), errors: f.rate(now.Errors, was.Errors),
-			notRun: f.rate(now.NotRun, was.NotRun), unknown: f.rate(now.Unknown, was.Unknown),
+			notRun: f.rate(now.NotRun, was.NotRun), unknown: f.rate(now.Unknown, was.Unknown), canceled: f.rate(now.Canceled, was.Canceled),
 		})
 	}
 }
@@ -32,12 +32,12 @@ func outcomes(f *Frame) section {
 	list := slices.SortedStableFunc(slices.Values(f.outcomes), func(a, b outcomeRates) int {
 		return cmp.Or(cmp.Compare(b.notRun+b.unknown, a.notRun+a.unknown), cmp.Compare(b.errors, a.errors))
 	})
-	const row = "%s %10s %10s %10s %10s"
+	const row = "%s %9s %8s %8s %8s %9s"
 	var rows []string
 	for _, o := range list {
 		name := pad(clip(cmp.Or(o.kind, "(actors)"), kindWidth), kindWidth, true)
-		rows = append(rows, fmt.Sprintf(row, name, count(o.answered), count(o.errors), count(o.notRun), count(o.unknown)))
+		rows = append(rows, fmt.Sprintf(row, name, count(o.answered), count(o.errors), count(o.notRun), count(o.unknown), count(o.canceled)))
 	}
-	heading := fmt.Sprintf(row, pad("CALLS A SECOND, BY KIND", kindWidth, true), "ANSWERED", "ERRORS", "NOT RUN", "UNKNOWN")
+	heading := fmt.Sprintf(row, pad("CALLS A SECOND, BY KIND", kindWidth, true), "ANSWERED", "ERRORS", "NOT RUN", "UNKNOWN", "CANCELED")
 	return section{heading: heading, rows: rows, optional: true}
 }

@@ -14,7 +14,11 @@ import (
 	"railyard/snapshot"
 )
 
-const lookEvery = time.Second
+const (
+	lookEvery = time.Second
+	// missable is how many updates may be missed before the screen says that its figures are old.
+	missable = 3
+)
 
 // Options of Run and Once.
 type Options struct {
@@ -82,6 +86,9 @@ type model struct {
 	frame  *Frame
 	screen Screen
 	paused bool
+	// looking is set while a look is open. due counts the looks that were due since the last that succeeded.
+	looking bool
+	due     int
 }
 
 type (
@@ -111,18 +118,23 @@ func (m *model) Update(message tea.Msg) (tea.Model, tea.Cmd) {
 	case tea.WindowSizeMsg:
 		m.screen.Width, m.screen.Height = msg.Width, msg.Height
 	case due:
-		if m.paused {
+		m.due++
+		m.screen.Stale = m.due > missable
+		if m.paused || m.looking {
 			return m, wait
 		}
-		return m, m.look
+		m.looking = true
+		return m, tea.Batch(m.look, wait)
 	case looked:
-		m.screen.Status = ""
-		if msg.err != nil {
+		m.looking = false
+		switch {
+		case m.paused:
+		case msg.err != nil:
 			m.screen.Status = msg.err.Error() + "; retrying"
-		} else {
+		default:
 			m.frame = m.memory.Frame(msg.node)
+			m.due, m.screen.Stale, m.screen.Status = 0, false, ""
 		}
-		return m, wait
 	case tea.KeyPressMsg:
 		return m, m.key(msg.String())
 	}
@@ -162,5 +174,8 @@ func (m *model) View() tea.View {
 	v := tea.NewView(strings.Join(Lines(m.frame, m.screen), "\n"))
 	v.AltScreen = true
 	v.WindowTitle = "railyard " + escape.Text(m.frame.Node.Name)
+	if m.screen.Stale {
+		v.WindowTitle = noDataSince(m.frame.Node) + ": " + v.WindowTitle
+	}
 	return v
 }

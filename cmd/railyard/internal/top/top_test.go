@@ -217,6 +217,33 @@ func TestKeysAndTrouble(t *testing.T) {
 	assert.NotNil(t, m.key("q"))
 }
 
+func TestOldDataLooksOld(t *testing.T) {
+	for name, look := range map[string]func(*model){
+		"frozen": func(*model) {},
+		"dead":   func(m *model) { m.Update(looked{err: ErrAnswer}) },
+		"paused": func(m *model) { m.paused = true },
+	} {
+		m := &model{ctx: t.Context(), screen: Screen{Width: 120, Height: 24, Color: true}}
+		before, after := twoLooks()
+		m.frame = m.memory.Frame(before)
+		for range missable + 1 {
+			require.NotContains(t, m.View().Content, "NO DATA", name)
+			m.Update(due{})
+			look(m)
+		}
+		since := "NO DATA since " + before.At.Format("Jan _2 15:04:05")
+		assert.Contains(t, m.View().WindowTitle, since, name)
+		for i, line := range strings.Split(m.View().Content, "\n") {
+			assert.Equal(t, i == 1, strings.Contains(line, since), line)
+			assert.True(t, i == 1 || line == "" || strings.HasPrefix(line, "\x1b[2m"), "%q is not dim", line)
+		}
+		m.paused = false
+		m.Update(looked{node: after})
+		assert.Contains(t, m.View().Content, "live", name)
+		assert.NotContains(t, m.View().WindowTitle, "NO DATA", name)
+	}
+}
+
 // discard is a terminal that nobody looks at.
 type discard struct{}
 
