@@ -133,6 +133,16 @@ func TestThePageCutsAndHeals(t *testing.T) {
 	v.await("the rail is back, the cut on record", func(s *demoState) bool {
 		return s.working() == 2 && s.Panels.Demo.Cables[1].Fault == "" && len(s.Panels.Demo.Records) == 1
 	})
+	v.command("flap 0 100 300ms", http.StatusNoContent)
+	v.command("cut 1", http.StatusNoContent)
+	v.await("a cut does not wait for a flap", func(s *demoState) bool {
+		return s.Panels.Demo.Cables[0].Fault == "flap" && s.Panels.Demo.Cables[1].Fault != ""
+	})
+	v.command("heal all", http.StatusNoContent)
+	v.command("flap 0 2 100ms", http.StatusNoContent)
+	v.await("a flap ends by itself", func(s *demoState) bool {
+		return s.working() == 2 && s.Panels.Demo.Cables[0].Fault+s.Panels.Demo.Cables[1].Fault == ""
+	})
 	v.command("pace 100 10MB/s", http.StatusNoContent)
 	v.await("another pace", func(s *demoState) bool { return s.Panels.Demo.Pace.Messages == 100 })
 	for command, word := range map[string]string{

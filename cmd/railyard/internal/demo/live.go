@@ -22,6 +22,8 @@ var panelScript []byte
 const (
 	// pageOutage is how long somebody may leave all cables cut.
 	pageOutage = 10 * time.Minute
+	// pageBusyWait is how long a click's cut waits for bytes in flight. A cable that is down has none.
+	pageBusyWait = 100 * time.Millisecond
 	// maxCommands wait to be carried out; maxShown cuts are shown.
 	maxCommands = 16
 	maxShown    = 12
@@ -94,13 +96,20 @@ func (r *run) direct(ctx context.Context) error {
 	if r.options.Browse != nil {
 		r.options.Browse(page.URL())
 	}
+	r.stage.busyWait = pageBusyWait
+	flaps := newFlaps(r.stage)
+	defer flaps.stop(r.stage.rails(script.All))
 	for {
 		select {
 		case step := <-r.live.commands:
-			if err := r.stage.step(ctx, step); err != nil && ctx.Err() == nil {
+			if err := flaps.step(ctx, step); err != nil && ctx.Err() == nil {
 				return err
 			}
 			r.live.did(step, r.stage.rails(step.Rail))
+		case rail := <-flaps.ended:
+			flaps.stop([]int{rail})
+			r.stage.heal([]int{rail})
+			r.live.did(script.Step{Do: script.Heal}, []int{rail})
 		case <-ctx.Done():
 			if errors.Is(context.Cause(ctx), errGone) {
 				return errGone
@@ -202,7 +211,7 @@ func (l *live) did(step script.Step, rails []int) {
 		case script.Heal:
 			c.Fault, c.Slow, c.DelayMs = "", 0, 0
 		case script.Flap:
-			c.Fault = ""
+			c.Fault = "flap"
 		case script.Slow:
 			c.Slow = step.Rate
 		case script.Delay:

@@ -8,9 +8,8 @@ const promises = [
   ['late', 'late writes', s => s.counters.late_writes], ['errors', 'application errors', s => s.counters.endpoint_errors],
 ];
 const faults = [
-  ['blackhole', 'black hole: silently drop all traffic'], ['reset', 'reset: both ends get a TCP reset'],
+  ['blackhole', 'black hole: silently drop all traffic'], ['reset', 'reset: both ends get a TCP reset, and cannot reconnect'],
   ['oneway to-target', 'one way: drop traffic to node b'], ['oneway to-source', 'one way: drop traffic to node a'],
-  ['refuse', 'refuse: reject new connections'],
 ];
 
 let state = null;
@@ -101,7 +100,7 @@ export default {
     parts.all = make('button', {type: 'button', onclick: () => press(`cut all ${parts.fault.value}`)}, 'Cut all');
     parts.heal = make('button', {type: 'button', onclick: () => press('heal all')}, 'Heal all');
     parts.flap = make('button', {type: 'button', onclick: () => press('flap 0 10 300ms')}, 'Flap cable 0');
-    parts.answer = make('p', {class: 'quiet', role: 'alert'});
+    parts.answer = make('p', {class: 'alert', role: 'alert'});
     const pace = () => setPace(`pace ${parts.messages.input.value} ${Number(parts.puts.input.value) || 0 ? parts.puts.input.value + 'MB/s' : 0}`);
     parts.messages = slider('pace-messages', 'Messages', n => count(n) + ' /s', pace);
     parts.puts = slider('pace-puts', 'Puts', n => n + ' MB/s', pace);
@@ -128,8 +127,8 @@ export default {
       p.tile.classList.toggle('broken', n > 0);
     }
     const c = state.counters;
-    say(parts.load, `After ${span(1000 * state.seconds)}: ${count(c.delivered)} messages and ${count(c.completed)} puts delivered, ` +
-      `${count(c.canceled + c.revoked)} puts canceled or revoked, ${count(Math.max(0, c.sent - c.delivered))} messages in flight.`);
+    say(parts.load, `After ${span(1000 * state.seconds)}: ${plural(c.delivered, 'message')} and ${plural(c.completed, 'put')} delivered, ` +
+      `${plural(c.canceled + c.revoked, 'put')} canceled or revoked, ${plural(Math.max(0, c.sent - c.delivered), 'message')} in flight.`);
     state.cables.forEach((cable, i) => {
       const b = parts.buttons[i] ??= cableButton(cable);
       b.setAttribute('aria-pressed', cable.fault ? 'true' : 'false');
@@ -142,8 +141,8 @@ export default {
     say(parts.service, s.started ? `Calls to node c: ${count(s.answered)} answered, ${count(s.failed)} failed, ${count(s.ran_twice)} ran twice, ` +
       `${count(s.retried)} retried. Restarts: ${count(s.restarts)}.` : 'Either button adds a node c, and calls it.');
     const stall = ms => ms >= 10 ? millis(ms) : '<10 ms';
-    const records = state.records.slice(-5).reverse().map(r => `Cable ${r.rail}, ${r.cut}: detected ${after(r.detected_ms)}, ` +
-      `longest stall ${millis(r.gap_ms)} (call ${stall(r.call_gap_ms)}, put ${stall(r.put_gap_ms)}), rejoined ${after(r.rejoin_ms)}`);
+    const records = state.records.slice(-5).reverse().map(r => `Cable ${r.rail}, ${r.cut}: ${after('detected', r.detected_ms, 'the rail stayed up')}, ` +
+      `longest stall ${millis(r.gap_ms)} (call ${stall(r.call_gap_ms)}, put ${stall(r.put_gap_ms)}), ${after('rejoined', r.rejoin_ms, 'did not rejoin')}`);
     if (parts.records.dataset.shown !== records.join('\n')) {
       parts.records.dataset.shown = records.join('\n');
       parts.records.replaceChildren(...records.map(text => make('li', {}, text)));
@@ -157,4 +156,5 @@ export default {
   },
 };
 
-const after = ms => ms === null ? 'never' : 'within ' + millis(ms);
+const after = (what, ms, otherwise) => ms === null ? otherwise : `${what} within ${millis(ms)}`;
+const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`;

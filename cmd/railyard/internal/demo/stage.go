@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -27,6 +28,8 @@ type stage struct {
 	// superseded takes a cut whose rail is cut again before it was complete.
 	superseded func(*cut)
 	detected   func(*cut) bool // a node has noticed
+
+	busyWait time.Duration // replaces the constant, if it is set
 
 	cut []bool // the rails that are not whole
 }
@@ -107,7 +110,7 @@ func (s *stage) strike(ctx context.Context, rails []int, fault script.Fault, nam
 			left++
 		}
 	}
-	within, cancel := context.WithTimeout(ctx, busyWait)
+	within, cancel := context.WithTimeout(ctx, cmp.Or(s.busyWait, busyWait))
 	defer cancel()
 	var blows sync.WaitGroup
 	now := clock.Now()
@@ -149,8 +152,12 @@ func (s *stage) heal(rails []int) {
 	}
 }
 
-func (s *stage) flap(ctx context.Context, rails []int, step script.Step) error {
+func (s *stage) beginFlap(ctx context.Context, rails []int, step script.Step) {
 	s.strike(ctx, rails, step.Fault, fmt.Sprintf("flap %s, every %v, by %v", units.Count(step.Count, "time"), step.Time, step.Fault))
+}
+
+func (s *stage) flap(ctx context.Context, rails []int, step script.Step) error {
+	s.beginFlap(ctx, rails, step)
 	var flaps sync.WaitGroup
 	for _, i := range rails {
 		flaps.Go(func() {
