@@ -51,7 +51,9 @@ func (t *tab) followsAMember(p *program) error {
 	return errors.Join(
 		t.await("the memory limit is in the unit of its setting", "document.body.textContent.includes('of 512 MiB')"),
 		t.await("it falls silent, and is listed first", silent), t.shoot("cluster-silent"),
-		t.await("it is removed", twoUp+" && document.querySelector('#cluster-facts').textContent.includes('failed: 1')"))
+		t.await("it is removed, and stays in the table",
+			"probe.rows('#members').map(row => row[1]).join() === 'failed,up,up' && "+
+				"document.querySelector('#cluster-facts').textContent.includes('failed: 1')"))
 }
 
 func (t *tab) keepsMembersText(*program) error {

@@ -10,6 +10,9 @@
 //
 // The cluster: a member of a real cluster joins, falls silent and is removed. Addresses and kinds stay text.
 //
+// The outages: a node is killed, stopped, frozen, firewalled, restarted and drained, and its page says so within ten seconds. The deaths:
+// two of three members are killed. Both run in a network namespace of their own, which takes root.
+//
 // With --page it looks at any node's page.
 //
 // Everywhere: no error on the console, no request to anybody else, nothing wider than a phone, and no serious fault that axe-core

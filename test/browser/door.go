@@ -55,16 +55,7 @@ func (t *tab) knock(token string) error {
 
 // drains takes both NICs out of service, which takes force for the second, and puts one back.
 func (t *tab) drains() error {
-	const first, second = "#nics tr:nth-child(1) button", "#nics tr:nth-child(2) button"
-	for _, step := range []struct{ button, label, result string }{
-		{first, "Drain", "is drained"}, {second, "Drain", "last working path"}, {"#drain-force", "Drain anyway", "is drained"},
-		{first, "Undrain", "back in service"},
-	} {
-		const shows = "document.querySelector(%q)?.textContent.includes(%q)"
-		if err := errors.Join(t.await(step.label, fmt.Sprintf(shows, step.button, step.label)), t.press(step.button),
-			t.await(step.result, fmt.Sprintf(shows, "#drain-result", step.result))); err != nil {
-			return err
-		}
-	}
-	return t.shoot("drain")
+	return steps(t.says(firstNIC, "Drain"), t.presses(firstNIC), t.says("#drain-result", "is drained"),
+		t.presses(secondNIC), t.says("#drain-error", "last working path"), t.presses("#drain-force"), t.says("#state", "2 NICs drained"),
+		t.presses(firstNIC), t.says("#nics tbody tr", "in service"), t.shoots("drain"))
 }

@@ -41,21 +41,17 @@ type tab struct {
 	bench *bench
 	ctx   context.Context
 	close context.CancelFunc
-	host  string // whom the page may ask
 
 	mu sync.Mutex
 	// Owner: mu.
+	hosts      []string // whom the page may ask: those that were visited
 	complaints []string
 	requests   int
 }
 
 // open shows a page. Its tab ends with the bench, if not before.
 func (b *bench) open(page string) (*tab, error) {
-	u, err := url.Parse(page)
-	if err != nil {
-		return nil, err
-	}
-	t := &tab{bench: b, host: u.Host}
+	t := &tab{bench: b}
 	t.ctx, t.close = chromedp.NewContext(b.browser)
 	b.end = append(b.end, t.close)
 	if err := errors.Join(chromedp.Listen(t.ctx, t.hear), t.size(1280, 800, 1)); err != nil {
@@ -66,6 +62,13 @@ func (b *bench) open(page string) (*tab, error) {
 
 // visit goes to a page, in this tab.
 func (t *tab) visit(page string) error {
+	u, err := url.Parse(page)
+	if err != nil {
+		return err
+	}
+	t.mu.Lock()
+	t.hosts = append(t.hosts, u.Host)
+	t.mu.Unlock()
 	if err := chromedp.Do(t.ctx, chromedp.Navigate(page)); err != nil {
 		return fmt.Errorf("the page does not load: %w", err)
 	}
@@ -82,7 +85,7 @@ func (t *tab) hear(event any) {
 	switch e := event.(type) {
 	case *network.EventRequestWillBeSent:
 		t.requests++
-		if u, err := url.Parse(e.Request.URL); err != nil || u.Scheme != "data" && u.Host != t.host {
+		if u, err := url.Parse(e.Request.URL); err != nil || u.Scheme != "data" && !slices.Contains(t.hosts, u.Host) {
 			complain("the page asks %s", e.Request.URL)
 		}
 	case *log.EventEntryAdded:
@@ -146,7 +149,9 @@ func ask[T any](t *tab, expression string, args ...any) (T, error) {
 }
 
 // await waits until a condition holds, which may be a promise. Between two pages there is nobody to ask: that is no answer yet.
-func (t *tab) await(what, condition string) error {
+func (t *tab) await(what, condition string) error { return t.awaitFor(looks, what, condition) }
+
+func (t *tab) awaitFor(looks int, what, condition string) error {
 	var failed error
 	for range looks {
 		var holds bool

@@ -62,6 +62,7 @@ func (t *tourist) all() error {
 		{"the cable is healed with the keyboard, and is back", t.heals},
 		{"without it they carried as much as with it", t.compares},
 		{"a slow actor is named, and a node restarts without a failed call", t.switches},
+		{"a cut of all cables is among the failovers", t.cutsAll},
 		{"nothing was lost or doubled", t.kept},
 		{"nothing was said against the page", func() error { return t.quiet() }},
 	} {
@@ -105,6 +106,12 @@ func (t *tourist) heals() error {
 	}
 	return t.await("the cable carries again",
 		fmt.Sprintf("['up', 'probation'].includes(probe.rails()[%d].state) && probe.rails()[%d].rate > 1e5", cable, cable))
+}
+
+func (t *tourist) cutsAll() error {
+	const button = "[...document.querySelectorAll('button')].find(b => b.textContent === %q).click()"
+	return steps(t.runs(fmt.Sprintf(button, "Cut all")), t.says("#failovers", "ongoing.*no answer on any rail"), t.shoots("all-cut"),
+		t.runs(fmt.Sprintf(button, "Heal all")), t.says("#failovers", `\d m?s0 B[\d.]+ m?s127.*no answer on any rail`))
 }
 
 // slides sets the pace, and notes what is carried at it.

@@ -3,6 +3,7 @@
 package operations
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -130,6 +131,16 @@ var scenarios = []scenario{
 		for range 240 {
 			require.Error(p.t, callers["call"](p.Node(0), p.Node(1).PID("missing"), []byte{1}, time.Minute))
 			time.Sleep(time.Second)
+		}
+	}},
+	{name: "callers cancel a third of their calls", play: func(p *pair) {
+		serve(p.t, p.Node(1), "service", 300*time.Millisecond)
+		for i := range 720 {
+			ctx, cancel := context.WithCancel(p.t.Context())
+			time.AfterFunc(time.Duration(1+i%3*900)*time.Millisecond, cancel)
+			_, err := p.Node(0).Ask(ctx, p.Node(1).PID("service"), []byte{1})
+			require.Equal(p.t, i%3 == 0, errors.Is(err, context.Canceled))
+			time.Sleep(300 * time.Millisecond)
 		}
 	}},
 	{name: "an actor answers with errors", play: func(p *pair) {

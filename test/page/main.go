@@ -23,6 +23,9 @@ type options struct {
 	actors       int
 	members      int
 	cluster      bool
+
+	node, admin, calls, seed string
+	client                   bool
 }
 
 func main() {
@@ -35,6 +38,11 @@ func main() {
 	flag.IntVar(&o.actors, "actors", 0, "with --real: actors that the peers call; one more is stuck")
 	flag.IntVar(&o.members, "members", 0, "without --real: members of the node's cluster, none or at least two")
 	flag.BoolVar(&o.cluster, "cluster", false, "run a real cluster; at the first line of input a member joins, and at the second it dies")
+	flag.StringVar(&o.node, "node", "", "run one real node with rails at these comma-separated addresses")
+	flag.StringVar(&o.admin, "admin", "", "with --node: the address of its page")
+	flag.StringVar(&o.calls, "calls", "", "with --node: the address of a node that it keeps calling")
+	flag.StringVar(&o.seed, "seed", "", "with --node: the address of a member whose cluster it joins")
+	flag.BoolVar(&o.client, "client", false, "with --seed: run no grains, and keep calling them")
 	flag.Parse()
 	do := serveSynthetic
 	if o.real {
@@ -42,6 +50,9 @@ func main() {
 	}
 	if o.cluster {
 		do = serveCluster
+	}
+	if o.node != "" {
+		do = serveNode
 	}
 	if err := do(o); err != nil {
 		fmt.Fprintln(os.Stderr, "page:", err)
