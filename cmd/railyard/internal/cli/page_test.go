@@ -134,7 +134,7 @@ func TestThePageCutsAndHeals(t *testing.T) {
 		return s.working() == 2 && s.Panels.Demo.Cables[1].Fault == "" && len(s.Panels.Demo.Records) == 1
 	})
 	v.command("flap 0 100 300ms", http.StatusNoContent)
-	v.command("cut 1", http.StatusNoContent)
+	v.command("cut 1 blackhole", http.StatusNoContent)
 	v.await("a cut does not wait for a flap", func(s *demoState) bool {
 		return s.Panels.Demo.Cables[0].Fault == "flap" && s.Panels.Demo.Cables[1].Fault != ""
 	})
