@@ -134,8 +134,8 @@ func (l *Log) follow(e rail.Event, entry Event) {
 		}
 	case rail.RailTrusted:
 		if e.Stall > 0 {
-			l.keep(&Failover{At: e.At.Add(-e.Stall), Peer: e.Peer, Rail: entry.Rail, Local: e.Local, Remote: e.Remote, Generation: entry.Generation,
-				Cause: allSilent, GapMs: &entry.StallMs, OutageMs: &entry.StallMs, StallMs: &entry.StallMs})
+			l.keep(&Failover{At: e.At.Add(-e.Stall), Peer: e.Peer, Rail: entry.Rail, Local: e.Local, Remote: e.Remote,
+				Generation: entry.Generation, Cause: allSilent, GapMs: &entry.StallMs, OutageMs: &entry.StallMs, StallMs: &entry.StallMs})
 		}
 	case rail.RailRejoined:
 		if f != nil {

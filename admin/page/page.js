@@ -161,7 +161,11 @@ function drawChart() {
 function drawPanels() {
   for (const p of panels) {
     const state = model.node.panels?.[p.name];
-    if (state) p.panel.update(state, model.node);
+    try {
+      if (state) p.panel.update(state, model.node);
+    } catch (error) { // a panel's bug must not stop the rest of a page that says it is live
+      console.error(error);
+    }
   }
 }
 

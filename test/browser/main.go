@@ -25,7 +25,8 @@ func main() {
 	flag.StringVar(&o.shots, "shots", "", "`DIR` for pictures of the pages; empty: none are kept")
 	flag.StringVar(&o.chromium, "chromium", "chromium", "`PROGRAM` that is the browser")
 	flag.StringVar(&o.programs, "programs", "", "`DIR` with railyard and page, as go build makes them; empty: they are built")
-	flag.StringVar(&o.only, "only", "", "comma-separated `CHECKS` to run, of tour, crowd, cost, actors, cluster, door, outages and deaths; empty: all")
+	flag.StringVar(&o.only, "only", "",
+		"comma-separated `CHECKS` to run, of tour, crowd, cost, actors, cluster, door, outages and deaths; empty: all")
 	flag.StringVar(&o.page, "page", "", "`URL` of a node's page to look at instead, such as one with a panel of yours")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)

@@ -12,7 +12,8 @@ import (
 
 const (
 	// looksOld holds if the title and the visible banner say since when there is no data, the figures are dim, and nothing moves.
-	looksOld = `/^No data since \d\d:\d\d:\d\d/.test(document.title) && /No data since \d/.test(document.querySelector('#state').textContent) &&
+	looksOld = `/^No data since \d\d:\d\d:\d\d/.test(document.title) &&
+		/No data since \d/.test(document.querySelector('#state').textContent) &&
 		(r => r.top >= 0 && r.bottom <= innerHeight)(document.querySelector('#state').getBoundingClientRect()) &&
 		document.querySelector('#link').textContent !== 'live' && document.getAnimations().length === 0 &&
 		[...document.querySelectorAll('.tile, .card:not(#state)')].every(e => getComputedStyle(e).opacity < 0.7) &&
@@ -112,8 +113,8 @@ func (w *watched) shootWindow() error {
 }
 
 func (w *watched) firewalled() error {
-	rules := fmt.Sprintf("table inet page { chain in { type filter hook input priority 0; tcp dport %s drop; tcp sport %[1]s drop; }; }", portOf(0))
-	if err := w.command("nft", rules); err != nil {
+	const rules = "table inet page { chain in { type filter hook input priority 0; tcp dport %s drop; tcp sport %[1]s drop; }; }"
+	if err := w.command("nft", fmt.Sprintf(rules, portOf(0))); err != nil {
 		return err
 	}
 	err := errors.Join(steps(w.old, w.stayOld), w.command("nft", "delete table inet page"))

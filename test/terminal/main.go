@@ -90,7 +90,8 @@ func see(ctx context.Context, t *terminal, colored bool) (err error) {
 		return fmt.Errorf("colors are wanted: %v; the screen is %q", colored, raw)
 	}
 	frozen.Store(true)
-	if err := t.await(ctx, "old data looks old", func(screen string) bool { return strings.Contains(screen, "NO DATA since") }); err != nil {
+	old := func(screen string) bool { return strings.Contains(screen, "NO DATA since") }
+	if err := t.await(ctx, "old data looks old", old); err != nil {
 		return err
 	}
 	frozen.Store(false)

@@ -14,9 +14,8 @@ const (
 	kindWidth       = 32
 )
 
-var urgency = map[snapshot.MemberState]int{
-	snapshot.MemberFailed: 4, snapshot.MemberSilent: 3, snapshot.MemberNoQuorum: 2, snapshot.MemberLeaving: 1,
-}
+// troubles are the states other than up, the least urgent first.
+var troubles = []snapshot.MemberState{snapshot.MemberLeaving, snapshot.MemberNoQuorum, snapshot.MemberSilent, snapshot.MemberFailed}
 
 // cluster draws the node's view of its cluster, if it uses package membership.
 func (d *drawing) cluster(c *snapshot.Cluster) {
@@ -43,7 +42,7 @@ func members(n *snapshot.Node) section {
 	}
 	width = min(max(width, nameWidth), maxAddressWidth)
 	list := slices.SortedStableFunc(slices.Values(all), func(a, b snapshot.Member) int {
-		return cmp.Compare(urgency[b.State], urgency[a.State])
+		return cmp.Compare(slices.Index(troubles, b.State), slices.Index(troubles, a.State))
 	})
 	const row = "%s %-9s %8s  %s"
 	var rows []string
@@ -52,7 +51,7 @@ func members(n *snapshot.Node) section {
 		rows = append(rows, fmt.Sprintf(row, pad(clip(m.Address, width), width, true), m.State, since, m.Since.Format("Jan _2 15:04:05")))
 	}
 	heading := fmt.Sprintf(row, pad(fmt.Sprintf("MEMBERS (%d)", len(n.Members)), width, true), "STATE", "FOR", "SINCE")
-	for _, state := range []snapshot.MemberState{snapshot.MemberFailed, snapshot.MemberSilent, snapshot.MemberNoQuorum, snapshot.MemberLeaving} {
+	for _, state := range slices.Backward(troubles) {
 		if byState[state] > 0 {
 			heading += fmt.Sprintf("  (%d %s)", byState[state], state)
 		}

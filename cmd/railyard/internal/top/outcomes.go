@@ -36,7 +36,8 @@ func outcomes(f *Frame) section {
 	var rows []string
 	for _, o := range list {
 		name := pad(clip(cmp.Or(o.kind, "(actors)"), kindWidth), kindWidth, true)
-		rows = append(rows, fmt.Sprintf(row, name, count(o.answered), count(o.errors), count(o.notRun), count(o.unknown), count(o.canceled)))
+		rows = append(rows, fmt.Sprintf(row, name, count(o.answered), count(o.errors), count(o.notRun), count(o.unknown),
+			count(o.canceled)))
 	}
 	heading := fmt.Sprintf(row, pad("CALLS A SECOND, BY KIND", kindWidth, true), "ANSWERED", "ERRORS", "NOT RUN", "UNKNOWN", "CANCELED")
 	return section{heading: heading, rows: rows, optional: true}
