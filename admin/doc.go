@@ -5,10 +5,13 @@
 //	GET  /api/state      a snapshot.Node as JSON
 //	GET  /api/stream     the same as server-sent events, up to twice a second
 //	GET  /metrics        Prometheus metrics
+//	GET  /ready          200, or 503 with a reason; only for a node's own server, and without a token
 //	GET  /log            the log level; PUT with level=debug sets it
 //	POST /panel/NAME     a one-line command for a panel
 //	POST /api/drain      drains the NIC in the form value nic; /api/undrain puts it back
 //	POST /login          exchanges the token for a cookie
+//
+// The reasons of /ready are "starting", "join failed", "no quorum", "a member has not answered" and "shutting down".
 //
 // Without a token the server listens only on loopback, and checks the Host header to prevent DNS rebinding. All users of the host
 // may then read, but only root and the process's own user may POST or PUT, and only on Linux. With a token it may

@@ -108,7 +108,8 @@ func (m *Manager) findNICs(text string) (names []string, err error) {
 		names = append(names, text) // it may be absent
 	}
 	if len(names) == 0 {
-		return nil, fmt.Errorf("%w: %q is none of %q", rail.ErrUnknownNIC, escape.Cut(text), slices.Compact(slices.Sorted(slices.Values(known))))
+		return nil, fmt.Errorf("%w: %q is none of %q", rail.ErrUnknownNIC, escape.Cut(text),
+			slices.Compact(slices.Sorted(slices.Values(known))))
 	}
 	return slices.Compact(slices.Sorted(slices.Values(names))), nil
 }
