@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"railyard/endpoint/internal/dialgate"
+	"railyard/endpoint/internal/locate"
 	"railyard/internal/base/cause"
 	"railyard/internal/base/shutdown"
 	"railyard/internal/flow/presence"
@@ -280,7 +281,7 @@ func (s *search) finish(a *attempt, f *finding, err error) {
 		return
 	}
 	if f != nil && f.err != nil && a.stopErr == nil {
-		s.failure = f.err
+		s.failure = locate.Summary(f.err)
 	}
 	s.end(a, f, err)
 	if f.welcomes() {

@@ -3,6 +3,7 @@ package protoactor
 import (
 	"maps"
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 )
@@ -10,16 +11,7 @@ import (
 // InActor reports whether this goroutine is running an actor's handler. It reads the stack, so it is only for callers that will wait.
 func InActor() bool {
 	var stack [256]uintptr
-	frames := runtime.CallersFrames(stack[:runtime.Callers(2, stack[:])])
-	for {
-		frame, more := frames.Next()
-		if RunsActor(frame.Function) {
-			return true
-		}
-		if !more {
-			return false
-		}
-	}
+	return slices.ContainsFunc(stack[:runtime.Callers(2, stack[:])], func(pc uintptr) bool { return originOf(pc) == inActor })
 }
 
 // origin is what one frame of the stack says about the request that is being sent.
@@ -28,7 +20,8 @@ type origin uint8
 const (
 	undecided origin = iota
 	requested        // the frame has created the future
-	passedOn         // the frame is an actor's, or sends the request to several actors
+	inActor          // the frame is an actor's
+	broadcast        // the frame sends the request to several actors
 )
 
 // origins has the frames that have been examined, by program counter. It is replaced, and never changed.
@@ -59,8 +52,10 @@ func originOf(pc uintptr) origin {
 	}
 	frame, _ := runtime.CallersFrames([]uintptr{pc}).Next()
 	switch name := frame.Function; {
-	case RunsActor(name), strings.Contains(name, "/router.(*broadcastRouterState)."):
-		o = passedOn
+	case RunsActor(name):
+		o = inActor
+	case strings.Contains(name, "/router.(*broadcastRouterState)."):
+		o = broadcast
 	case strings.HasSuffix(name, ".RequestFuture"): // of protoactor's contexts, or of the one in package grain
 		o = requested
 	}

@@ -6,6 +6,8 @@ import (
 	"net"
 	"sync/atomic"
 	"time"
+
+	"railyard/internal/base/cause"
 )
 
 // The time from the start of one attempt to the start of the next doubles between these bounds.
@@ -49,6 +51,14 @@ func (b *Backoff) Cause() error {
 		return *err
 	}
 	return nil
+}
+
+// Summary returns a failure in a form that is cheap to pass to many waiters. That of a timeout has only its text.
+func Summary(err error) error {
+	if isTimeout(err) {
+		return errors.New(err.Error())
+	}
+	return cause.Mark(err)
 }
 
 func isTimeout(err error) bool {
