@@ -138,6 +138,29 @@ func TestANewCallFindsAPeerThatHasReturned(t *testing.T) {
 	}
 }
 
+// The search for that peer is one of a thousand that wait at the gate.
+func TestANewCallDoesNotWaitBehindOldSearches(t *testing.T) {
+	virtually(t, func(t *testing.T) {
+		s := newSearcher(t)
+		ctx, cancel := context.WithCancel(t.Context())
+		var older sync.WaitGroup
+		defer older.Wait()
+		defer cancel()
+		for i := range 1000 {
+			address := fmt.Sprintf("host%d-0:7400", 2+i)
+			s.wireTo(address).BlackHole(railtest.Both)
+			older.Go(func() { _ = s.call(ctx, address, time.Minute) })
+		}
+		time.Sleep(12 * time.Second)
+		for range 5 {
+			back := node(t)
+			back.echo(t, "echo")
+			s.wireTo(back.Address()).Heal()
+			require.NoError(t, s.call(ctx, back.Address(), 300*time.Millisecond))
+		}
+	})
+}
+
 func TestPatientCallersDoNotSlowThoseThatFailFast(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		s := newSearcher(t)

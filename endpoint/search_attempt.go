@@ -42,6 +42,7 @@ type demand struct {
 	haste   haste
 	after   uint64 // the serial of the last attempt that is too old for it
 	recheck bool   // see Route.recheck
+	first   bool   // it has had no attempt yet
 }
 
 // attempt is one look for the node. It is also the context of that, and ends with the error of its last waiter.
@@ -52,6 +53,7 @@ type attempt struct {
 	route   *Route
 	wanted  demand        // the most that a waiter has asked for
 	hurried chan struct{} // notified when the time to begin may have changed
+	requeue func()        // ends its wait for the gate, because its class may have changed; nil before the first
 	waiters int
 	serial  uint64 // counts from 1 within the search; 0 until it begins
 	began   time.Duration
@@ -144,7 +146,10 @@ func (s *search) enlist(r *Route, want demand) (a *attempt, isNew, ended bool) {
 	}
 	a = s.next
 	a.waiters++
-	a.wanted.recheck = a.wanted.recheck || want.recheck
+	if a.requeue != nil && (want.recheck && !a.wanted.recheck || want.first && !a.wanted.first) {
+		a.requeue()
+	}
+	a.wanted.recheck, a.wanted.first = a.wanted.recheck || want.recheck, a.wanted.first || want.first
 	if want.haste > a.wanted.haste {
 		a.wanted.haste = want.haste
 		notify(a.hurried)
@@ -219,10 +224,16 @@ func (s *search) awaitTurn(a *attempt) (leave func(), err error) {
 		return leave, nil
 	}
 	for {
-		at, class := s.plan(a)
+		queued, requeue := context.WithCancel(a)
+		at, class := s.plan(a, requeue)
 		if at <= s.m.now() {
-			return s.m.enterGate(a, s.address, class, time.Now())
+			leave, err = s.m.enterGate(queued, s.address, class, time.Now())
+			if requeue(); err == nil || a.Err() != nil {
+				return leave, err
+			}
+			continue
 		}
+		requeue()
 		select {
 		case <-s.m.at(at):
 		case <-a.hurried:
@@ -233,10 +244,11 @@ func (s *search) awaitTurn(a *attempt) (leave func(), err error) {
 }
 
 // plan returns when an attempt may begin, and its class. One that follows a failure is not urgent, however new its waiters are: calls to a
-// dead host would otherwise keep the front of the gate for as long as they come.
-func (s *search) plan(a *attempt) (at time.Duration, class dialgate.Class) {
+// dead host would otherwise keep the front of the gate for as long as they come. But a new waiter does not queue behind all old searches.
+func (s *search) plan(a *attempt, requeue func()) (at time.Duration, class dialgate.Class) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	a.requeue = requeue
 	previous := s.latest
 	switch {
 	case previous == nil, previous.finding.welcomes(), a.wanted.recheck:
@@ -253,6 +265,9 @@ func (s *search) plan(a *attempt) (at time.Duration, class dialgate.Class) {
 	}
 	if a.wanted.haste == immediate {
 		at = 0
+	}
+	if a.wanted.first && class == dialgate.Retry {
+		class = dialgate.Awaited
 	}
 	return at, class
 }

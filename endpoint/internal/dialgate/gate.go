@@ -20,6 +20,8 @@ const (
 	Spare
 	// Retry is a repeated attempt for a peer that does not answer.
 	Retry
+	// Awaited is such an attempt for a caller that has had none yet.
+	Awaited
 	classes
 )
 
@@ -36,7 +38,7 @@ func AfterFailure(took time.Duration) Class {
 }
 
 // limits are the sizes of the pools.
-var limits = [classes]int{Urgent: 448, Spare: 64, Retry: 128}
+var limits = [classes]int{Urgent: 448, Spare: 64, Retry: 128, Awaited: 128}
 
 // A burst of dead peers looks urgent too. Beyond crowded attempts, the pool is therefore filled by one per crowdedGap. An attempt times
 // out within about three seconds, which is before the rest of the pool is used up, so a newcomer waits for one gap at most.
@@ -160,7 +162,7 @@ func (g *Gate) change(f func()) {
 func (g *Gate) admissible(c Class) bool { return !g.queues[c].empty() && g.running[c] < limits[c] }
 
 func (g *Gate) anyAdmissible() bool {
-	return g.admissible(Urgent) || g.admissible(Spare) || g.admissible(Retry)
+	return g.admissible(Urgent) || g.admissible(Spare) || g.admissible(Retry) || g.admissible(Awaited)
 }
 
 // pace admits one attempt after another, for as long as there is one to admit.

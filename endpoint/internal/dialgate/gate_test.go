@@ -89,7 +89,7 @@ func TestAttemptsAreBounded(t *testing.T) {
 			b.crowd(c, 500, time.Hour)
 		}
 		time.Sleep(time.Minute)
-		require.Len(t, b.started(), 640)
+		require.Len(t, b.started(), 768)
 	})
 }
 
