@@ -29,8 +29,7 @@ var ErrCallerCanceled = cause.Reword(context.Canceled, "the caller has canceled 
 //     RequestFuture too.
 //
 // Neither ends a context once the request has been answered or has moved on to another node, and neither applies to other messages.
-// The caller's outcome stays rma.ErrOutcomeUnknown, because the handler may finish all the same. Callers of v0.7.0 or earlier send no
-// cancels.
+// The caller's outcome stays rma.ErrOutcomeUnknown, because the handler may finish all the same.
 //
 // A cancel normally arrives within a round trip. Backpressure does not delay it, but data that is already queued on a slow link does. If
 // the request is still in the mailbox, the handler runs later with a context that has already ended. If the request was forwarded, the

@@ -59,7 +59,7 @@
 //     value. Otherwise, as with errors.New, it is not sent, and the future times out.
 //
 // An actor that uses Request gets nothing if the peer dies after it has confirmed the request's arrival, so it should also watch the
-// receiver. Peers of older releases report fewer failures, and a call whose failure is not reported waits until its deadline.
+// receiver.
 //
 // # Goroutines
 //

@@ -325,7 +325,7 @@ var documentedErrors = map[string]documented{
 	"actors.ErrSystemInUse": {err: actors.ErrSystemInUse, provoke: func(s *scene) error { return errorOf(actors.Start(s.a.System, actors.Config{Insecure: true})) }},
 	"rail.ErrUnknownNIC":    {err: rail.ErrUnknownNIC, provoke: func(s *scene) error { return s.a.Drain(s.t.Context(), "x") }},
 
-	// These need a faulty or older peer, device or build, or real NICs. Only their values are checked here.
+	// These need a faulty peer, device or build, or real NICs. Only their values are checked here.
 	"rma.ErrUnsupported":       {err: rma.ErrUnsupported},
 	"rma.ErrInternal":          {err: rma.ErrInternal},
 	"rma.ErrStillMapped":       {err: rma.ErrStillMapped},

@@ -143,7 +143,7 @@ func TestJoinedBuffersTradePlacesLocally(t *testing.T) {
 	})
 }
 
-// withoutLayout returns a joined Ref as earlier releases see it.
+// withoutLayout returns a joined Ref without the layout of its blocks.
 func withoutLayout(t *testing.T, ref rma.Ref) rma.Ref {
 	f, err := ref.Fields()
 	require.NoError(t, err)

@@ -248,7 +248,7 @@ func (p *process) prepare(o *outgoing, l letter) error {
 		}
 	}
 	if l.passed {
-		_ = o.setHeaders(codec.AppendPassed(o.headers[:len(o.Headers)])) // headers at their limit go without the mark, as in older releases
+		_ = o.setHeaders(codec.AppendPassed(o.headers[:len(o.Headers)])) // headers at their limit go without the mark
 	}
 	if p.arrived != 0 && !l.system {
 		o.headers = latency.Stamp(o.headers[:len(o.Headers)], p.arrived)

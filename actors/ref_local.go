@@ -33,7 +33,7 @@ func (n *Node) transferLocally(ctx context.Context, t *refOp) error {
 		return t.failure(rma.CodeError(code))
 	}
 	for _, p := range t.pieces {
-		if _, ok := region.Slice(p.Offset, uint64(len(p.Data))); !ok { // an earlier release has sliced a joined Ref, and dropped its layout
+		if _, ok := region.Slice(p.Offset, uint64(len(p.Data))); !ok { // a joined Ref has lost its layout
 			return t.failure(rma.ErrFault)
 		}
 	}

@@ -167,7 +167,7 @@ func releaseAfterReads(node *actors.Node, buffer *actors.Buffer, readers []*acto
 	for _, host := range readers {
 		all.Go(func() {
 			if _, err := call(ctx, node, host, request{Op: opStop, Version: version}.encode(nil)); err != nil {
-				await(ctx, node.Done(), nil) // the host has stopped or runs v0.4.0, and its gets are ending unobserved
+				await(ctx, node.Done(), nil) // the host has stopped, and its gets are ending unobserved
 			}
 		})
 	}

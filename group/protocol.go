@@ -15,13 +15,13 @@ import (
 
 // A kind from Store.Kind starts a host, whose id ends in hostSuffix. The member is its child. The owner and other hosts call it with
 // a request as one line of JSON, and it answers with a reply as JSON. Nodes of different releases exchange these, so fields and
-// operations are only added. A host of v0.4.0 answers opStop with an error.
+// operations are only added.
 const (
 	hostSuffix = groupapi.HostSuffix
 	memberName = "member"
 
 	opJoin    = "join"    // start the member, with Group, Rank and Ranks
-	opExplain = "explain" // report the member's panic, if any; with Source, pass the request on to that host (v0.4.0 does not)
+	opExplain = "explain" // report the member's panic, if any; with Source, pass the request on to that host
 	opOffer   = "offer"   // give the member a Version; answered once it has handled that
 	opPoll    = "poll"    // fetch the Version from Source, and report the progress
 	opWant    = "want"    // report the progress of the Version once it is beyond Have
@@ -41,7 +41,7 @@ type request struct {
 	Sizes       []int   `json:",omitempty"`
 	Origin      rma.Ref `json:",omitempty"`
 	MaxPiece    int     `json:",omitempty"`
-	Joined      bool    `json:",omitempty"` // in opExplain: answer once the member has handled Joined (v0.4.0 answers at once)
+	Joined      bool    `json:",omitempty"` // in opExplain: answer once the member has handled Joined
 	Ranks       int     `json:",omitempty"`
 	Reader      string  `json:",omitempty"` // in opWant: the id of a host that needs opStop before the copy is released
 }

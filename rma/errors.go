@@ -41,8 +41,8 @@ var (
 	ErrMalformed = errors.New("malformed or corrupted data")
 	// ErrLimit means that a resource limit, such as Config.MaxPeers, was reached.
 	ErrLimit = errors.New("limit reached")
-	// ErrUnsupported means that the request needs a wire feature that the peer did not agree to. Nothing was sent.
-	ErrUnsupported = errors.New("not supported by the peer (upgrade it)")
+	// ErrUnsupported means that the peer cannot serve such a request, as when a group's kind has no store.
+	ErrUnsupported = errors.New("not supported by the peer")
 	// ErrInternal means that the peer hit an internal error while applying the operation.
 	ErrInternal = errors.New("internal error on peer (see the peer's log)")
 )

@@ -27,7 +27,7 @@ type Ref []byte
 //	0 version u8 | 1 blocks u24 | 4 checksum u32 (CRC-32C of all the rest) | 8 offset u64 | 16 length u64
 //	24 incarnation, 16 bytes | 40 key, KeySize bytes | 80 the node's address
 //
-// blocks is 0 unless the region is joined. Releases up to v0.7.0 ignore it.
+// blocks is 0 unless the region is joined.
 const (
 	refVersion       = 0x81 // differs from every version of a key, so that one is not taken for the other
 	refMaxBlocks     = 1<<24 - 1
@@ -146,7 +146,7 @@ func (k Key) MarshalJSON() ([]byte, error) {
 	return append(base64.StdEncoding.AppendEncode([]byte{'"'}, b), '"'), nil
 }
 
-// UnmarshalJSON parses the output of MarshalJSON. It also accepts {}, which earlier releases wrote for every key, as the zero key.
+// UnmarshalJSON parses the output of MarshalJSON. It also accepts {}, which stored data may have for a key, as the zero key.
 // The error wraps [ErrMalformed].
 func (k *Key) UnmarshalJSON(text []byte) error {
 	var members map[string]json.RawMessage

@@ -50,7 +50,7 @@ type Failover struct {
 	OutageMs *float64 `json:"outage_ms"`
 	// Ended reports that tracking stopped before the rail recovered, usually because the session ended.
 	Ended bool `json:"ended,omitempty"`
-	// StallMs is the part of GapMs for which traffic waited. It is nil while that is, and in the status of v0.8.0 or earlier.
+	// StallMs is the part of GapMs for which traffic waited. It is nil while that is.
 	StallMs *float64 `json:"stall_ms,omitempty"`
 }
 

@@ -158,7 +158,7 @@ type Endpoint struct {
 	MessagesReceived uint64 `json:"messages_received"`
 	Completed        uint64 `json:"operations_completed"`
 	Rails            []Rail `json:"rails"`
-	// IndependentPaths counts the working rails that share no NIC. It is 0 in the state of a node of v0.1.0.
+	// IndependentPaths counts the working rails that share no NIC.
 	IndependentPaths int `json:"independent_paths"`
 	// Calls is zero until this node has called the peer in this session.
 	Calls Calls `json:"calls,omitzero"`
@@ -188,7 +188,7 @@ type Rail struct {
 	Role         rail.Role `json:"role,omitempty"`
 	Drained      bool      `json:"drained,omitempty"`
 	OutOfService bool      `json:"out_of_service,omitempty"`
-	// Loss, Degraded and DegradedReason are too. They are absent in the state of a node of v0.2.0 or older.
+	// Loss, Degraded and DegradedReason are too.
 	Loss           float64          `json:"loss,omitempty"`
 	Degraded       rail.Degradation `json:"degraded,omitempty"`
 	DegradedReason string           `json:"degraded_reason,omitempty"`

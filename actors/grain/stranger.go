@@ -22,7 +22,7 @@ const maxWarned = 256
 // nameplate stands for a cluster's name in each ActivationRequest. It is safe for concurrent use.
 type nameplate struct {
 	name string
-	// stamp travels in TopologyHash. It is never 0, which earlier releases send.
+	// stamp travels in TopologyHash. It is never 0, which stands for an unknown cluster.
 	stamp uint64
 
 	mu     sync.Mutex

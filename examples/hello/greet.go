@@ -52,7 +52,7 @@ func greet(ctx context.Context, addresses []string, name string) (err error) {
 	fmt.Println(welcome.GetText())
 
 	// The key opens a page of the server's memory. Put writes there, striped over the rails; no actor runs for it.
-	// This protocol carries a key so that earlier releases understand it. In a new one, send an rma.Ref, as the tutorial does.
+	// An rma.Ref, as in the tutorial, would name the node too.
 	var key rma.Key
 	if err := key.UnmarshalBinary(welcome.GetKey()); err != nil {
 		return fmt.Errorf("no page for a letter: %w", err)

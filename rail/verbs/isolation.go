@@ -15,7 +15,7 @@ const (
 )
 
 // isolation records that one session cannot use a port's shared domain, because a bind has failed, the peer reads read-only memory, or
-// an older peer needs one key for more than a window covers. In its private domain only subregions need windows. Other sessions are
+// a wrapped connection needs one key for more than a window covers. In its private domain only subregions need windows. Other sessions are
 // not affected.
 type isolation struct {
 	nextPause time.Duration

@@ -12,7 +12,7 @@ import (
 
 // A call's deadline is a header. In memory it is a time on this node's clock, in Unix nanoseconds. On the wire it is the nanoseconds that
 // remain, because the clocks of two nodes may differ. An entry with the same key and a plus sign precedes that: the sender's clock when it
-// wrote both, from which the receiver learns how long the message has waited since. Earlier releases keep only the last entry of a key.
+// wrote both, from which the receiver learns how long the message has waited since.
 const (
 	deadlineHeader = "railyard-deadline"
 	timeoutHeader  = "railyard-timeout"

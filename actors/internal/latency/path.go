@@ -7,7 +7,7 @@ import (
 	"railyard/rail"
 )
 
-// pathFresh is how long a path is used. Reading one takes the endpoint's lock, which an older peer's calls must not do each time.
+// pathFresh is how long a path is used. Reading one takes the endpoint's lock, which a call must not do each time.
 const pathFresh = 100 * time.Millisecond
 
 // path summarizes the working rails to a peer at one time.

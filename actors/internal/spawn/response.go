@@ -29,8 +29,7 @@ const (
 	statusCanceled // answers a request for CancelKind
 )
 
-// The status statusTooMany has several reasons. A header of the response says which, so that callers of earlier releases, which ignore it,
-// still get ErrTooManySpawned.
+// The status statusTooMany has several reasons. A header of the response says which.
 const (
 	spawnRefusalHeader = "railyard-refusal"
 

@@ -24,6 +24,6 @@
 //
 // # Adding a field
 //
-// Declare it in package wire, set and read it in dial.go and accept.go, and add it to its frame's proof in package session. A node of an
-// earlier release computes the proof without it, so the addition must depend on a feature (internal/bridge/feature).
+// Declare it in package wire, set and read it in dial.go and accept.go, and add it to its frame's proof in package session. A node of the
+// last release computes the proof without it, so the addition must depend on a feature (internal/bridge/feature).
 package handshake

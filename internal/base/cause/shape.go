@@ -80,7 +80,7 @@ func (o *operation) Is(target error) bool {
 	return ok && error(skipped) == target
 }
 
-// Unwrap skips a layer that only has a text: released programs may compare the result with a sentinel.
+// Unwrap skips a layer that only has a text: programs may compare the result with a sentinel.
 func (o *operation) Unwrap() error {
 	if r, ok := o.err.(*reworded); ok { //nolint:errorlint // only that layer
 		return r.err

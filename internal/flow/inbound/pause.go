@@ -79,8 +79,8 @@ func (b *Budget) smallestAllowance() uint64 {
 	return least
 }
 
-// inform sends the pauses to the peers whose window could now exceed what an allowance lets through. The others are left alone: v0.3.0
-// would stop sending altogether.
+// inform sends the pauses to the peers whose window could now exceed what an allowance lets through. The others, which may be a thousand
+// idle ones, need no message.
 func (b *Budget) inform(orders []Order) []Order {
 	passes := outbound.FirstMessageFactor * b.smallestAllowance()
 	for _, p := range b.peers {

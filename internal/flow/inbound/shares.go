@@ -49,7 +49,7 @@ func (b *Budget) share(room uint64) {
 }
 
 // reclaim takes back the credit that peers have beyond their shares, if memory is tight. They keep that of a first window as far as
-// leftOver allows, since a sender of v0.3.0 that cannot wait has nothing else.
+// leftOver allows, so that their next message need not ask for it.
 func (b *Budget) reclaim(shares []uint64, leftOver uint64, tight bool) {
 	surplus := make([]uint64, len(b.peers))
 	for i, p := range b.peers {

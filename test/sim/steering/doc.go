@@ -20,7 +20,7 @@
 //	go run ./test/sim/steering -networks shared                 racks and asymmetric lines
 //	go run ./test/sim/steering -networks wide                   few open transfers on many NICs
 //	go run ./test/sim/steering -networks slow -load bulk        bulk on slow networks only
-//	go run ./test/sim/steering -release 6ff5089a -against ''    judge an earlier release
+//	go run ./test/sim/steering -release v0.12.0 -against ''    judge an earlier release
 //
 // It exits with 1 unless the run meets one rule against each reference (rule.go): a median ratio of at least 0.95, 98 % of the
 // measurements at 0.8 or more, and none below 0.5. Bounds on latency and shares may be missed by 2 % too. No call may starve.

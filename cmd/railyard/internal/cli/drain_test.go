@@ -75,8 +75,8 @@ func TestDrainThroughTheAdminPage(t *testing.T) {
 	try(codeWell, "back in service", "drain", first, "--undo")
 	require.Eventually(t, func() bool { return peer.IndependentPaths() == 1 }, time.Minute, time.Millisecond) // it may reconnect
 
-	old := httptest.NewServer(http.NotFoundHandler())
-	defer old.Close()
-	page = old.URL
-	try(codeFailed, "older release", "drain", first)
+	other := httptest.NewServer(http.NotFoundHandler())
+	defer other.Close()
+	page = other.URL
+	try(codeFailed, "does not support draining", "drain", first)
 }

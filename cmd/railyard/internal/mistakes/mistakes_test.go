@@ -25,7 +25,7 @@ var (
 
 const (
 	textsFile   = "testdata/texts.txt"
-	matchesFile = "testdata/matches-v0.8.0.txt"
+	matchesFile = "testdata/matches.txt"
 )
 
 // entry collects what one mistake shows to its user.

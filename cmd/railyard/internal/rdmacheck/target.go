@@ -17,7 +17,7 @@ import (
 )
 
 // The target's memory is a region on the first service, and a buffer from a pool on the second. The third adds the timing of
-// requestStopQueue, and requestOpenElsewhere. The fourth only describes the target's library. Older releases lack the later ones.
+// requestStopQueue, and requestOpenElsewhere. The fourth only describes the target's library.
 const (
 	service        = "rdma-check"
 	pooledService  = "rdma-check-pool"

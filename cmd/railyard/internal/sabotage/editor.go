@@ -177,7 +177,7 @@ func (e *editor) double(b *batch) []byte {
 // follows reports whether b, which came later on the connection, is also delivered later than a. Channels overtake each other, and a
 // batch that is resent comes after its successors.
 func follows(b, a wire.Batch) bool {
-	return b.Numbered == a.Numbered && b.Channel == a.Channel && b.First >= a.First
+	return b.Channel == a.Channel && b.First >= a.First
 }
 
 // record is one record of a batch, its names spelled out.

@@ -19,7 +19,7 @@ func (f *Frame) name(address string) string {
 	return address
 }
 
-// problems draws the node's overall state. A node of v0.3.0 or older reports none.
+// problems draws the node's overall state.
 func (d *drawing) problems(list []snapshot.Problem) {
 	if d.Height > 0 {
 		list = list[:min(len(list), max(d.Height/8, 1))]

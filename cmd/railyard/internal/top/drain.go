@@ -19,7 +19,7 @@ const (
 )
 
 // ErrNoDrain means that the admin page has no route for draining.
-var ErrNoDrain = errors.New("the server does not support draining (upgrade the node if it runs an older release)")
+var ErrNoDrain = errors.New("the server does not support draining (is this a node's admin address?)")
 
 // Drain asks the node to drain a NIC, and waits until it has.
 func (n *Node) Drain(ctx context.Context, nic string, force bool) error {

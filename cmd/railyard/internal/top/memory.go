@@ -7,11 +7,8 @@ import (
 	"railyard/snapshot"
 )
 
-// memory draws the use of the node's memory budget and the largest holder of each kind. A node of v0.2.0 reports none.
+// memory draws the use of the node's memory budget and the largest holder of each kind.
 func (d *drawing) memory(m snapshot.Memory) {
-	if m.Limit == 0 {
-		return
-	}
 	style, parts := plain, []string{fmt.Sprintf("memory %s of %s", size(m.Used()), size(m.Limit))}
 	for _, count := range []struct {
 		what string

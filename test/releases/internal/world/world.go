@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// settleWithin is how long a run may go on after the horizon. In v0.6.0, each half window for a dead peer takes OutageLimit to fail.
+	// settleWithin is how long a run may go on after the horizon.
 	settleWithin = 5 * time.Minute
 	// sampleEvery is the interval between two measurements of the heap.
 	sampleEvery = 25 * time.Second
