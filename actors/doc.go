@@ -1,4 +1,5 @@
-// Package actors connects protoactor-go actor systems over all NICs between their hosts. Each pair of NICs has one or more rails.
+// Package actors is for applications: it connects protoactor-go actor systems over all NICs between their hosts. Each pair of NICs has
+// one or more rails.
 //
 //	node, err := actors.Start(actors.NewSystem(), actors.Config{
 //		Rails:  []rail.Binding{rail.TCP("10.0.0.1:7400"), rail.TCP("10.0.1.1:7400")},

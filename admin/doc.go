@@ -1,5 +1,5 @@
-// Package admin serves a node's dashboard, state and metrics over HTTP. Most applications only set actors.Config.Admin. Call
-// [Start] yourself to add a [Panel] or your own metrics.
+// Package admin is not for applications, and may change in any release: it serves a node's dashboard, state and metrics over HTTP.
+// Applications set actors.Config.Admin. The project's programs call [Start] to add a [Panel] or their own metrics.
 //
 //	GET  /               the dashboard, which loads nothing from other hosts
 //	GET  /api/state      a snapshot.Node as JSON

@@ -1,5 +1,5 @@
-// Package discovery keeps a node connected to the peers that a [Finder] lists: [Static], [DNS], package discovery/memberlist, or
-// your own. All of it is for applications. It is optional, since sending to a PID connects by itself.
+// Package discovery is for applications: it keeps a node connected to the peers that a [Finder] lists: [Static], [DNS], package
+// discovery/memberlist, or your own. It is optional, since sending to a PID connects by itself.
 //
 //	keeper, err := discovery.Keep(discovery.Config{Node: node, Finder: discovery.Static("10.0.0.1:7400", "10.0.0.2:7400")})
 //	defer keeper.Close()

@@ -1,5 +1,5 @@
-// Package group keeps one actor alive at each of several addresses, calls them together, and sends them all the same memory, which they
-// pass on to each other.
+// Package group is for applications: it keeps one actor alive at each of several addresses, calls them together, and sends them all the
+// same memory, which they pass on to each other.
 //
 //	// On each member's node:
 //	store := group.NewStore(actors.PoolConfig{Limit: 256 << 20})

@@ -1,5 +1,5 @@
-// Package metrics exports a node's Prometheus metrics, which docs/reference/metrics.md lists. The admin server already serves them. An
-// application with its own registry uses [Watch] for events and [Collector] for current state:
+// Package metrics is for applications: it exports a node's Prometheus metrics, which docs/reference/metrics.md lists. The admin server
+// already serves them. An application with its own registry uses [Watch] for events and [Collector] for current state:
 //
 //	m, err := metrics.Watch(node.Events(), prometheus.DefaultRegisterer)
 //	defer m.Close()

@@ -1,5 +1,5 @@
-// Package rma defines one-sided remote memory access: puts into and gets from memory that a peer has registered, without running
-// an actor there.
+// Package rma is for applications as far as listed below: it defines one-sided remote memory access: puts into and gets from memory that a
+// peer has registered, without running an actor there.
 //
 // Applications use:
 //

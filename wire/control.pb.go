@@ -215,7 +215,7 @@ type Hello struct {
 	Padding []byte `protobuf:"bytes,26,opt,name=padding,proto3" json:"padding,omitempty"` // probe: to be echoed, to test full-size packets
 	// With the feature "memory-budget":
 	FirstWindow   uint64 `protobuf:"varint,40,opt,name=first_window,json=firstWindow,proto3" json:"first_window,omitempty"` // the part of window that the peer may use until it is told otherwise
-	Clock         int64  `protobuf:"varint,49,opt,name=clock,proto3" json:"clock,omitempty"`                                // the monotonic clock of the sender, in nanoseconds; 0 up to v0.3.0
+	Clock         int64  `protobuf:"varint,49,opt,name=clock,proto3" json:"clock,omitempty"`                                // the monotonic clock of the sender, in nanoseconds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -1,4 +1,4 @@
-// Package actorstest runs several nodes in one test, on in-memory rails that the test can break.
+// Package actorstest is for applications' tests: it runs several nodes in one test, on in-memory rails that the test can break.
 //
 //	c := actorstest.New(t, 2)
 //	c.Node(1).System.Root.SpawnNamed(props, "echo")

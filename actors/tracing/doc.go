@@ -1,5 +1,4 @@
-// Package tracing propagates OpenTelemetry context in message headers, between local and remote actors. All of it is for
-// applications.
+// Package tracing is for applications: it propagates OpenTelemetry context in message headers, between local and remote actors.
 //
 //	t := tracing.New(nil)
 //	props := actor.PropsFromProducer(newCart,

@@ -1,5 +1,6 @@
-// Package faultproxy is a TCP proxy that injects network faults: resets, black holes, one-way loss, delay and rate limits. Tests and demos
-// put one in front of a rail, with rail.Advertised, in place of a cable that can be pulled. It carries at most 64 connections.
+// Package faultproxy is for applications' tests and demos: a TCP proxy that injects network faults: resets, black holes, one-way loss,
+// delay and rate limits. They put one in front of a rail, with rail.Advertised, in place of a cable that can be pulled. It carries at most
+// 64 connections.
 //
 // Each connection has one pump per direction. A pump reads at most 256 KiB at a time and has no other queue (4 MiB under Delay), so
 // backpressure passes through the proxy.

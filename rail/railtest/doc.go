@@ -1,5 +1,5 @@
-// Package railtest provides an in-memory network with fault injection, and the [Contract] suite that every transport must pass. It is
-// for authors of transports; applications test with package actors/actorstest.
+// Package railtest is not for applications, and may change in any release. It provides an in-memory network with fault injection, and the
+// [Contract] suite that every transport must pass. Applications test with package actors/actorstest.
 //
 // A Network has names where the world has addresses. Its Kind ("pipe") listens and dials by them, and its connections
 // keep the contract of rail.Conn with the same two goroutines as a real transport has. Network.Wire gives the cable

@@ -1,4 +1,5 @@
-// Package shm carries rails through shared memory, between nodes on one Linux host and in one network namespace. It is opt-in:
+// Package shm is for applications: it carries rails through shared memory, between nodes on one Linux host and in one network namespace. It
+// is opt-in:
 //
 //	local, err := shm.Binding()
 //	// ...

@@ -1,5 +1,5 @@
-// Package tcp implements the "tcp" transport, with one connection per generation of a rail. Applications select it with rail.TCP or
-// rail.Card, and need nothing from this package.
+// Package tcp is not for applications, and may change in any release. It implements the "tcp" transport, with one connection per generation
+// of a rail. Applications select it with rail.TCP or rail.Card.
 //
 // Secure, before Run, puts TLS on the connection (secure.go, unseal.go). The pump is the same, but it copies between the plans and
 // crypto/tls. What is sealed and finds no room in the socket waits in the connection, and so does what was read ahead of a plan.

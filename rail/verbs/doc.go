@@ -1,5 +1,5 @@
-// Package verbs implements the "verbs" transport for RDMA. It loads libibverbs at run time, so building needs neither cgo nor headers.
-// Applications select it with rail.Verbs, and need only the error values from this package.
+// Package verbs is not for applications, except for [ErrNoRC], and may change in any release. It implements the "verbs" transport for RDMA.
+// It loads libibverbs at run time, so building needs neither cgo nor headers. Applications select it with rail.Verbs.
 //
 // The lower layer wraps the library: Look reads sysfs, Open returns a Card, and a Card registers Memory and creates Queues. The upper
 // layer is the transport. A Conn is one generation's queue pair, and the TCP connection that carried its handshake and setup. It knows

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// listedBreak matches an item such as "- Removed `actors.Old`: use `actors.New`." The name is spelled as in the directory api.
+// listedBreak matches an item such as "- Removed `actors.Old`: use `actors.New`." The name is spelled as in promisedFile.
 var listedBreak = regexp.MustCompile("(?m)^- (?:Removed|Changed) `([^`]+)`: \\S")
 
 // listedBreaks returns the names that the changelog allows this tree to remove or change.
@@ -42,7 +42,7 @@ func covers(listed map[string]bool, name string) bool {
 	return true
 }
 
-// changedName returns the name in a message of apidiff, such as "./actors.(*Node).Dial: removed", as the directory api spells it.
+// changedName returns the name in a message of apidiff, such as "./actors.(*Node).Dial: removed", as promisedFile spells it.
 func changedName(message string) string {
 	name, _, _ := strings.Cut(message, ": ")
 	name, _, _ = strings.Cut(name, ", ")

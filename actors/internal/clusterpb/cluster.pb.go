@@ -476,9 +476,8 @@ func (x *Subscriptions) GetActivationId() string {
 }
 
 // Claim says which grains a member may be running: those that it owns in its view, and those that are stopping. The request for it is
-// a google.protobuf.Empty, which every release can decode. Once a reply has shown that the member is later than v0.10.0, there are two
-// further requests: a Claim, which tells it who leaves, and a cluster.ClusterIdentity, to which a google.protobuf.BoolValue says whether
-// it still has that grain.
+// a google.protobuf.Empty. Once a reply has had ask_each, there are two further requests: a Claim, which tells the member who leaves, and
+// a cluster.ClusterIdentity, to which a google.protobuf.BoolValue says whether it still has that grain.
 type Claim struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	ViewHash        uint64                 `protobuf:"varint,1,opt,name=view_hash,json=viewHash,proto3" json:"view_hash,omitempty"`

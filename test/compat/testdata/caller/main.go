@@ -1,4 +1,4 @@
-// Caller makes each kind of call to the peer of an earlier release whose address is its argument. It prints the results, and fails at a
+// Caller makes each kind of call to the peer of the last release whose address is its argument. It prints the results, and fails at a
 // wrong one.
 package main
 

@@ -1,4 +1,4 @@
-// Refs uses references and a pool against the peer program of an earlier release, whose address is its argument. It also offers that
+// Refs uses references and a pool against the peer program of the last release, whose address is its argument. It also offers that
 // peer a shared-memory rail, which the peer must ignore.
 package main
 
