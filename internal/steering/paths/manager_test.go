@@ -244,7 +244,7 @@ func TestSharedNICsAreCounted(t *testing.T) {
 	require.Equal(t, 1, topology.Independent(both), "the other NIC answered ARP")
 	require.Equal(t, []string{ARPFix}, topology.Fixes(both).Remote)
 	clear(topology.Local.Routes)
-	topology.Local.Addresses[1].Parent = "e0"
+	topology.Local.SetLinks(map[string]Link{"e1": Port("e0")})
 	require.Equal(t, 1, topology.Independent(both), "a VLAN on the other NIC")
 	require.Equal(t, `'e;$(x)'\'''`, shellWord("e;$(x)'"))
 }
