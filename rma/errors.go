@@ -93,19 +93,6 @@ func CodeError(c wire.Code) error {
 		uint8(c))
 }
 
-// ErrorCode returns the wire code for err: OK for nil, and Internal for an error without a code.
-func ErrorCode(err error) wire.Code {
-	if err == nil {
-		return wire.CodeOK
-	}
-	for _, known := range codes {
-		if errors.Is(err, known.err) {
-			return known.code
-		}
-	}
-	return wire.CodeInternal
-}
-
 // OpError is the error of a failed operation.
 type OpError struct {
 	// Op is "put", "get" or "flush".

@@ -317,17 +317,14 @@ func TestCodesAndErrorsPair(t *testing.T) {
 	seen := map[string]bool{}
 	for c := wire.CodeOK; c.Known(); c++ {
 		err := CodeError(c)
-		assert.Equal(t, c, ErrorCode(err))
 		if c == wire.CodeOK {
 			assert.NoError(t, err)
 			continue
 		}
 		assert.False(t, seen[err.Error()], "two codes share %q", err)
 		seen[err.Error()] = true
-		assert.Equal(t, c, ErrorCode(fmt.Errorf("put 3: %w", err)))
 	}
 	assert.Len(t, seen, len(codes))
-	assert.Equal(t, wire.CodeInternal, ErrorCode(io.EOF))
 	unknown := CodeError(wire.Code(200))
 	require.ErrorIs(t, unknown, ErrInternal)
 	assert.Contains(t, unknown.Error(), "200")

@@ -76,11 +76,8 @@ func ParseCancel(h Header, head, body []byte) (Cancel, error) {
 	return Cancel{Op: OpID(le.Uint64(head[8:])), Marks: marks}, nil
 }
 
-// GoodbyeReason says why a node leaves. A receiver takes an unknown one as it is.
+// GoodbyeReason says why a node leaves: 0 is a shutdown in good order. A receiver takes an unknown one as it is.
 type GoodbyeReason uint8
-
-// GoodbyeShutdown is a shutdown in good order.
-const GoodbyeShutdown GoodbyeReason = 0
 
 // Goodbye ends the session.
 type Goodbye struct {

@@ -173,10 +173,6 @@ func (c *Conn) release() {
 // Unacked is false once the connection is over.
 func (c *Conn) Unacked() (int, bool) { return ask(c, unacked) }
 
-// BytesAcked gives how many bytes the peer's kernel has acknowledged since the connection was made (the SYN counts
-// as one); it grows only. False once the connection is over.
-func (c *Conn) BytesAcked() (uint64, bool) { return ask(c, bytesAcked) }
-
 // KeepAlive implements rail.KeptAlive.
 func (c *Conn) KeepAlive(every time.Duration) bool {
 	if every < time.Second || every%time.Second != 0 {

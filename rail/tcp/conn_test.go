@@ -200,21 +200,3 @@ func TestKillDropsQueue(t *testing.T) {
 	_, err := io.Copy(io.Discard, peer)
 	require.ErrorIs(t, err, syscall.ECONNRESET)
 }
-
-func TestBytesAcked(t *testing.T) {
-	testenv.SkipIfEmulated(t, "TCP_INFO returns only four bytes")
-	peer, c := rawPair(t, New(Config{}))
-	before, ok := c.BytesAcked()
-	require.True(t, ok)
-	_, err := c.Write(make([]byte, 1000))
-	require.NoError(t, err)
-	_, err = io.ReadFull(peer, make([]byte, 1000))
-	require.NoError(t, err)
-	require.Eventually(t, func() bool {
-		now, ok := c.BytesAcked()
-		return ok && now == before+1000
-	}, patience, time.Millisecond)
-	c.Close()
-	_, ok = c.BytesAcked()
-	assert.False(t, ok)
-}

@@ -78,10 +78,6 @@ func TestNotSentInherited(t *testing.T) {
 	for _, c := range []*Conn{near, far} {
 		assert.Equal(t, 12345, notSentOf(t, c))
 	}
-	require.True(t, near.SetNotSent(54321))
-	assert.Equal(t, 54321, notSentOf(t, near))
-	near.Close()
-	assert.False(t, near.SetNotSent(1))
 }
 
 func TestLimitNotSentOnlyLowersTheBound(t *testing.T) {

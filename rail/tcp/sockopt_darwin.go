@@ -24,6 +24,3 @@ func abort(fd uintptr) {
 func unacked(fd uintptr) (int, error) {
 	return unix.GetsockoptInt(int(fd), unix.SOL_SOCKET, unix.SO_NWRITE)
 }
-
-// bytesAcked is not told.
-func bytesAcked(uintptr) (uint64, error) { return 0, errors.ErrUnsupported }

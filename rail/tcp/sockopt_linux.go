@@ -33,11 +33,3 @@ func abort(fd uintptr) {
 
 // unacked gives the bytes in the send queue, sent or not, that the peer's kernel has not acknowledged.
 func unacked(fd uintptr) (int, error) { return unix.IoctlGetInt(int(fd), unix.SIOCOUTQ) }
-
-func bytesAcked(fd uintptr) (uint64, error) {
-	info, err := tcpInfo(fd)
-	if err != nil {
-		return 0, err
-	}
-	return info.Bytes_acked, nil
-}

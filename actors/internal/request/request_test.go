@@ -17,12 +17,11 @@ type node string
 
 func (n node) Address() string  { return string(n) }
 func (n node) Session() Session { return n }
-func (n node) Reports() bool    { return n != old }
 func (n node) Ending() bool     { return false }
 func (n node) Hold(*Request)    {}
 func (n node) Release()         {}
 
-const b, c, old = node("b"), node("c"), node("an old release")
+const b, c = node("b"), node("c")
 
 // run is one order of a scenario's events.
 type run struct {
@@ -59,7 +58,6 @@ var events = map[string]func(*run){
 
 	"to b":         func(r *run) { r.Sent(b) },
 	"to c":         func(r *run) { r.Sent(c) },
-	"to old":       func(r *run) { r.Sent(old) },
 	"b copies":     func(r *run) { r.Forwarded(b, Hop{3, "d"}) },
 	"absent at d":  func(r *run) { r.DropAt(node("d"), actor.ErrDeadLetter) },
 	"absent at b":  func(r *run) { r.DropAt(b, actor.ErrDeadLetter) },
@@ -133,7 +131,6 @@ var scenarios = map[string]struct {
 	"gateway broadcasts":         {seq{"to b"}, []seq{{"b forwards", "b copies", "b releases"}, {"absent at c"}}, ""},
 	"gateway's copies all fail":  {seq{"to b"}, []seq{{"b forwards", "b copies", "b releases"}, {"absent at c"}, {"absent at d"}}, "unknown"},
 	"gateway keeps a copy":       {seq{"to b"}, []seq{{"b forwards"}, {"absent at c"}}, ""},
-	"old gateway":                {seq{"to old"}, []seq{{"absent at c"}}, "unknown"},
 	"gateway leaves":             {seq{"to b"}, []seq{{"b forwards", "b releases", "b loses node", "b ends"}}, ""},
 	"gateway dies in a handler":  {seq{"to b"}, []seq{{"b forwards", "b ends"}}, ""},
 	"worker is lost":             {seq{"to b"}, []seq{{"b forwards", "b releases", "b loses c"}, {"c ends"}}, "unknown"},
