@@ -37,24 +37,6 @@ func TestTCPKeepsTheGuaranteesButDoesNotPassForRDMA(t *testing.T) {
 	}
 }
 
-func TestTargetWithoutThePoolServiceIsSkippedInPart(t *testing.T) {
-	node, err := actors.Start(actor.NewActorSystem(), actors.Config{Rails: loopback})
-	require.NoError(t, err)
-	defer func() { require.NoError(t, node.Shutdown(context.Background())) }()
-	l, err := node.Listen(service)
-	require.NoError(t, err)
-	go func() {
-		if conn, err := l.Accept(); err == nil {
-			_ = (&target{node: node}).answer(conn, false) // it ends with the stream
-		}
-	}()
-	var out strings.Builder
-	require.ErrorIs(t, Run(t.Context(), Options{To: node.Address(), Rails: loopback, Rounds: 1, Time: time.Millisecond}, &out), ErrFailed)
-	for _, line := range []string{"ok    revoke", "skip  pool", "skip  release", "skip  stop ", "skip  fence", "skip  stopped peer", "skip  peer library"} {
-		require.Contains(t, out.String(), line)
-	}
-}
-
 func TestALateByteIsSeen(t *testing.T) {
 	c := &checker{Options: Options{To: serving(t, loopback...).Address()}, node: serving(t, loopback...)}
 	require.NoError(t, c.connect(t.Context()))

@@ -7,8 +7,11 @@ import (
 	"railyard/snapshot"
 )
 
-// memory draws the use of the node's memory budget and the largest holder of each kind.
+// memory draws the use of the node's memory budget and the largest holder of each kind, if the state has a budget.
 func (d *drawing) memory(m snapshot.Memory) {
+	if m.Limit == 0 {
+		return
+	}
 	style, parts := plain, []string{fmt.Sprintf("memory %s of %s", size(m.Used()), size(m.Limit))}
 	for _, count := range []struct {
 		what string
