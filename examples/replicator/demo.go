@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"railyard/examples/replicator/demo"
-	"railyard/examples/replicator/node"
+	"railyard/examples/replicator/internal/demo"
+	"railyard/examples/replicator/internal/node"
 )
 
 func demoCommand() *cobra.Command {

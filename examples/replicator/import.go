@@ -13,10 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"railyard/examples/replicator/client"
+	"railyard/examples/replicator/internal/client"
 	"railyard/examples/replicator/internal/control"
-	"railyard/examples/replicator/member"
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/member"
+	"railyard/examples/replicator/internal/replica"
 )
 
 const (

@@ -1,6 +1,6 @@
 // Replicator is a replicated block device. Its nodes keep copies of a volume in sync over all their NICs, and serve it over NBD.
 //
-// README.md is the manual. Start reading the code at node/node.go.
+// README.md is the manual. Start reading the code at internal/node/node.go.
 package main
 
 import (

@@ -15,10 +15,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/examples/replicator/client"
+	"railyard/examples/replicator/internal/client"
 	"railyard/examples/replicator/internal/control"
-	"railyard/examples/replicator/node"
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/node"
+	"railyard/examples/replicator/internal/replica"
 	"railyard/internal/support/ports"
 	"railyard/internal/support/testenv"
 )

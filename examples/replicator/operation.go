@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"railyard/examples/replicator/internal/control"
-	"railyard/examples/replicator/member"
+	"railyard/examples/replicator/internal/member"
 	"railyard/internal/base/escape"
 	"railyard/internal/base/span"
 )

@@ -15,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/examples/replicator/client"
+	"railyard/examples/replicator/internal/client"
 	"railyard/internal/support/certs"
 	"railyard/internal/support/child"
 	"railyard/internal/support/testenv"

@@ -14,8 +14,8 @@ import (
 
 	"railyard/examples/replicator/internal/clients"
 	"railyard/examples/replicator/internal/home"
-	"railyard/examples/replicator/node"
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/node"
+	"railyard/examples/replicator/internal/replica"
 	"railyard/internal/base/escape"
 )
 

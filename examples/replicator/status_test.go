@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/examples/replicator/node"
+	"railyard/examples/replicator/internal/node"
 )
 
 func TestStatusShowsPendingZeroing(t *testing.T) {

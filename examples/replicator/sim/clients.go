@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // client works on random blocks through whoever it takes for the primary.

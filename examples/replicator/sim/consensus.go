@@ -3,7 +3,7 @@ package main
 import (
 	"time"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // propose brings a node's command to the consensus: late, sometimes twice, sometimes never.

@@ -3,7 +3,7 @@ package main
 import (
 	"bytes"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 const sector = extent / replica.ExtentBlocks // bytes; damaged as a whole

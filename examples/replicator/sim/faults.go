@@ -3,7 +3,7 @@ package main
 import (
 	"time"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // begin starts everybody, the clients' work, and what breaks.

@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/examples/replicator/internal/clients"
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // Guests compete for the right to write, under --exclusive. The primary and the nodes' lists of clients are the real ones; the NBD

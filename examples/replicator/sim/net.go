@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // link is the connection of two nodes. Messages arrive in order, once, unless it breaks.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // majorityServes stops as many members as a majority can do without, in whatever state the faults have left them, and expects service.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // keeps looks whether an effect keeps what its member has promised.

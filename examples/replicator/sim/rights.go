@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // This file checks the right to write. It judges by the logs and by what the guests really did, not by what the members believe.

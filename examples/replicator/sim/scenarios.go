@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // scenario plays, on a healthy volume of three, one of the sequences of faults that are too long to come about by chance.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // content is what a store has, in memory or on the disk.

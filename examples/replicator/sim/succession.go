@@ -3,7 +3,7 @@ package main
 import (
 	"time"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // What users are promised, at the guests' speed.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // fewOperations is how many operations of upkeep a client's write may wait for.

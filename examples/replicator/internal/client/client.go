@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"railyard/examples/replicator/nbd"
+	"railyard/examples/replicator/internal/nbd"
 )
 
 // Command is what a request does.

@@ -6,7 +6,7 @@ import (
 	"io"
 	"syscall"
 
-	"railyard/examples/replicator/nbd"
+	"railyard/examples/replicator/internal/nbd"
 )
 
 const (

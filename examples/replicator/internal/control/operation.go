@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"time"
 
-	"railyard/examples/replicator/member"
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/member"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // Path is the route that takes a Request and streams Events.

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"railyard/examples/replicator/nbd"
+	"railyard/examples/replicator/internal/nbd"
 )
 
 // The sockets. Only the node's user can open them.

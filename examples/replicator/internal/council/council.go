@@ -16,7 +16,7 @@ import (
 
 	"railyard/actors"
 	"railyard/examples/replicator/internal/diskwatch"
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // Times of raft: a leader that is gone is replaced within one to two seconds.

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/actors"
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 	"railyard/internal/support/bubble"
 	"railyard/internal/support/testenv"
 	"railyard/rail"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // machine is raft's state machine. Owner of calls that change it: raft, one at a time.

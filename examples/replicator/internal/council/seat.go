@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 const (

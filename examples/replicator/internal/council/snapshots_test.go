@@ -10,7 +10,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"github.com/stretchr/testify/require"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 	"railyard/internal/support/bubble"
 )
 

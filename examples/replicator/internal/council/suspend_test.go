@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/examples/replicator/internal/diskwatch"
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 	"railyard/internal/support/testenv"
 )
 

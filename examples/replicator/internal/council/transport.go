@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 var (

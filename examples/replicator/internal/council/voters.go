@@ -6,7 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // enfranchise gives a vote to the nodes that a command makes members, so that whoever shows as a member can help elect a leader.

@@ -11,7 +11,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"railyard/examples/replicator/fio"
+	"railyard/examples/replicator/internal/fio"
 	"railyard/internal/support/ports"
 )
 

@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
-	"railyard/examples/replicator/node"
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/node"
+	"railyard/examples/replicator/internal/replica"
 	"railyard/internal/support/ports"
 )
 

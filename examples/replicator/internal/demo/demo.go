@@ -13,7 +13,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"railyard/examples/replicator/node"
+	"railyard/examples/replicator/internal/node"
 )
 
 // Config of a demo.

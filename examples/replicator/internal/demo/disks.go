@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"railyard/examples/replicator/node"
+	"railyard/examples/replicator/internal/node"
 )
 
 // This file has the trials that give each node a file system of its own, on a loop device. They need root.

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"railyard/examples/replicator/fio"
+	"railyard/examples/replicator/internal/fio"
 )
 
 const (

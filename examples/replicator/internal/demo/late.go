@@ -8,7 +8,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"railyard/examples/replicator/client"
+	"railyard/examples/replicator/internal/client"
 )
 
 // late has a client write over a path that stalls, give up, write the same once more over another path, and then write something newer.

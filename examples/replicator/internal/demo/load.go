@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"railyard/examples/replicator/client"
+	"railyard/examples/replicator/internal/client"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/examples/replicator/nbd"
+	"railyard/examples/replicator/internal/nbd"
 	"railyard/internal/support/leaks"
 )
 

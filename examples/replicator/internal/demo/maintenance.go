@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"railyard/examples/replicator/node"
+	"railyard/examples/replicator/internal/node"
 )
 
 // This file has the trials of planned and unplanned maintenance. Unless noted, fio is connected directly, and does not reconnect.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"railyard/examples/replicator/client"
+	"railyard/examples/replicator/internal/client"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"railyard/examples/replicator/fio"
+	"railyard/examples/replicator/internal/fio"
 )
 
 // Times of the trial: quiet before a fault, the fault, and what comes after it while fio goes on.

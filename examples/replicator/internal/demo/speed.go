@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"railyard/examples/replicator/fio"
+	"railyard/examples/replicator/internal/fio"
 )
 
 // speedRun is how long fio runs for each load, side and round.

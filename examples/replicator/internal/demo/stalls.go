@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"time"
 
-	"railyard/examples/replicator/fio"
-	"railyard/examples/replicator/node"
+	"railyard/examples/replicator/internal/fio"
+	"railyard/examples/replicator/internal/node"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"railyard/examples/replicator/fio"
-	"railyard/examples/replicator/node"
+	"railyard/examples/replicator/internal/fio"
+	"railyard/examples/replicator/internal/node"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // callTime is how long a member waits for another one's report.

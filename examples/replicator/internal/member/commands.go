@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // resignTime bounds Resign: the other members may be stopping too.

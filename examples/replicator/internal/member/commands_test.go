@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/examples/replicator/replica"
-	"railyard/examples/replicator/store"
+	"railyard/examples/replicator/internal/replica"
+	"railyard/examples/replicator/internal/store"
 )
 
 func TestHandoverAndGrow(t *testing.T) { virtually(t, testHandoverAndGrow) }

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"railyard/examples/replicator/internal/clients"
-	"railyard/examples/replicator/nbd"
-	"railyard/examples/replicator/replica"
-	"railyard/examples/replicator/spare"
-	"railyard/examples/replicator/store"
+	"railyard/examples/replicator/internal/nbd"
+	"railyard/examples/replicator/internal/replica"
+	"railyard/examples/replicator/internal/spare"
+	"railyard/examples/replicator/internal/store"
 )
 
 // largest is the most bytes of one record: larger writes are several, which go over the rails beside each other.

@@ -11,8 +11,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/examples/replicator/replica"
-	"railyard/examples/replicator/store"
+	"railyard/examples/replicator/internal/replica"
+	"railyard/examples/replicator/internal/store"
 )
 
 // task is an effect on the store, with the bytes that it writes.

@@ -4,7 +4,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 	"railyard/rma"
 )
 

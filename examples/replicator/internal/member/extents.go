@@ -7,9 +7,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/examples/replicator/replica"
-	"railyard/examples/replicator/spare"
-	"railyard/examples/replicator/store"
+	"railyard/examples/replicator/internal/replica"
+	"railyard/examples/replicator/internal/spare"
+	"railyard/examples/replicator/internal/store"
 )
 
 // stale lists the extents that a resync has to copy, given those that have changed since a record.

@@ -8,8 +8,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/examples/replicator/replica"
-	"railyard/examples/replicator/store"
+	"railyard/examples/replicator/internal/replica"
+	"railyard/examples/replicator/internal/store"
 )
 
 // diskHealth is the protocol's latest verdict on the disk. Owner: turn.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 
 	"railyard/actors"
 	"railyard/endpoint"
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 	"railyard/rail"
 	"railyard/rma"
 )

@@ -6,7 +6,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // Mailbox is the name of each member's actor, the only one that peers have to reach.

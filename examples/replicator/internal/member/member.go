@@ -16,12 +16,12 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors"
-	"railyard/examples/replicator/council"
 	"railyard/examples/replicator/internal/clients"
+	"railyard/examples/replicator/internal/council"
 	"railyard/examples/replicator/internal/diskwatch"
 	"railyard/examples/replicator/internal/peercheck"
-	"railyard/examples/replicator/replica"
-	"railyard/examples/replicator/store"
+	"railyard/examples/replicator/internal/replica"
+	"railyard/examples/replicator/internal/store"
 	"railyard/rma"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // Timing of the Raft leader's checks.

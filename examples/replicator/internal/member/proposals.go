@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // proposal is a command that a member wants to have agreed on.

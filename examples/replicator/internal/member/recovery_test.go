@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/zap"
 
-	"railyard/examples/replicator/replica"
-	"railyard/examples/replicator/store"
+	"railyard/examples/replicator/internal/replica"
+	"railyard/examples/replicator/internal/store"
 )
 
 func TestForgottenNew(t *testing.T) { virtually(t, testForgottenNew) }

@@ -1,6 +1,6 @@
 package member
 
-import "railyard/examples/replicator/spare"
+import "railyard/examples/replicator/internal/spare"
 
 // sources knows which memory puts read from, by its first byte, so that a client's write gives its own to a later one: memory that was used
 // a moment ago is in a processor's cache, and new memory costs more than all copies of a write together.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/examples/replicator/spare"
+	"railyard/examples/replicator/internal/spare"
 )
 
 // TestSources: memory serves again when neither a put nor the member needs it, in whichever order that comes.

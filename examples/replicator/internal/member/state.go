@@ -9,8 +9,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/examples/replicator/replica"
-	"railyard/examples/replicator/store"
+	"railyard/examples/replicator/internal/replica"
+	"railyard/examples/replicator/internal/store"
 )
 
 // ErrMoved is wrapped by the error of Start if the store belongs to a member with another address.

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/examples/replicator/replica"
-	"railyard/examples/replicator/store"
+	"railyard/examples/replicator/internal/replica"
+	"railyard/examples/replicator/internal/store"
 )
 
 // The fixture is the store of a replica of "disk1" after kill -9. Client 1.1 wrote and was evicted, and then client 1.2 wrote 0x22.

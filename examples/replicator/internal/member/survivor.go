@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // surveyTime is how long a forced recovery looks for other members first.

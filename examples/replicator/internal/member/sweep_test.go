@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/examples/replicator/nbd"
-	"railyard/examples/replicator/store"
+	"railyard/examples/replicator/internal/nbd"
+	"railyard/examples/replicator/internal/store"
 	"railyard/internal/support/testenv"
 )
 

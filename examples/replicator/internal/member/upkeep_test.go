@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/examples/replicator/nbd"
-	"railyard/examples/replicator/replica"
-	"railyard/examples/replicator/store"
+	"railyard/examples/replicator/internal/nbd"
+	"railyard/examples/replicator/internal/replica"
+	"railyard/examples/replicator/internal/store"
 	"railyard/internal/support/testenv"
 	"railyard/rail/railtest"
 )

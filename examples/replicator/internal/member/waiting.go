@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"railyard/examples/replicator/spare"
+	"railyard/examples/replicator/internal/spare"
 )
 
 var (

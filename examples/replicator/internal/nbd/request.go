@@ -3,7 +3,7 @@ package nbd
 import (
 	"errors"
 
-	"railyard/examples/replicator/spare"
+	"railyard/examples/replicator/internal/spare"
 )
 
 // request is one request as it came.

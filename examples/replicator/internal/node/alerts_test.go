@@ -10,7 +10,7 @@ import (
 )
 
 func TestAlertsUseExistingMetrics(t *testing.T) {
-	rules, err := os.ReadFile("../../../docs/alerts.yml")
+	rules, err := os.ReadFile("../../../../docs/alerts.yml")
 	require.NoError(t, err)
 	descriptions := make(chan *prometheus.Desc, 100)
 	volume{}.Describe(descriptions)

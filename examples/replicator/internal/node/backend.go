@@ -3,10 +3,10 @@ package node
 import (
 	"context"
 
-	"railyard/examples/replicator/member"
-	"railyard/examples/replicator/nbd"
-	"railyard/examples/replicator/replica"
-	"railyard/examples/replicator/spare"
+	"railyard/examples/replicator/internal/member"
+	"railyard/examples/replicator/internal/nbd"
+	"railyard/examples/replicator/internal/replica"
+	"railyard/examples/replicator/internal/spare"
 )
 
 // largestRecord is the size above which the member splits a write.

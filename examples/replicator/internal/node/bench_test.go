@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/examples/replicator/client"
+	"railyard/examples/replicator/internal/client"
 )
 
 // BenchmarkWrites are writes at level C of one client of the primary, so many at a time: all three nodes are in this process, and so in its

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"railyard/examples/replicator/internal/clients"
-	"railyard/examples/replicator/member"
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/member"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // Client is an NBD connection to any node of the volume.

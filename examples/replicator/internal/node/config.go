@@ -14,8 +14,8 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/examples/replicator/internal/home"
+	"railyard/examples/replicator/internal/replica"
 	"railyard/examples/replicator/internal/stated"
-	"railyard/examples/replicator/replica"
 	"railyard/rail"
 )
 

@@ -12,8 +12,8 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/examples/replicator/internal/control"
-	"railyard/examples/replicator/replica"
-	"railyard/examples/replicator/store"
+	"railyard/examples/replicator/internal/replica"
+	"railyard/examples/replicator/internal/store"
 )
 
 // Status is how things stand at a node.

@@ -7,7 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/examples/replicator/internal/peercheck"
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // creating reports whether this start is to create a volume, or goes on waiting to.

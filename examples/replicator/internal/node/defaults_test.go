@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/examples/replicator/client"
+	"railyard/examples/replicator/internal/client"
 	"railyard/internal/support/certs"
 	"railyard/internal/support/ports"
 	"railyard/internal/support/testenv"

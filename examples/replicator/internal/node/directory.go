@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/examples/replicator/store"
+	"railyard/examples/replicator/internal/store"
 )
 
 // directoryVersion covers the set of files in a data directory. Version 1 had no versionFile.

@@ -12,9 +12,9 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/examples/replicator/internal/control"
+	"railyard/examples/replicator/internal/nbd"
 	"railyard/examples/replicator/internal/relay"
-	"railyard/examples/replicator/nbd"
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 const (

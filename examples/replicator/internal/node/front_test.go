@@ -16,10 +16,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/zap"
 
-	"railyard/examples/replicator/client"
-	"railyard/examples/replicator/nbd"
-	"railyard/examples/replicator/replica"
-	"railyard/examples/replicator/store"
+	"railyard/examples/replicator/internal/client"
+	"railyard/examples/replicator/internal/nbd"
+	"railyard/examples/replicator/internal/replica"
+	"railyard/examples/replicator/internal/store"
 	"railyard/internal/support/ports"
 	"railyard/internal/support/testenv"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/examples/replicator/client"
+	"railyard/examples/replicator/internal/client"
 	"railyard/examples/replicator/internal/clients"
 	"railyard/examples/replicator/internal/control"
 	"railyard/internal/support/ports"

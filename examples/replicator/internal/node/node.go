@@ -18,12 +18,12 @@ import (
 
 	"railyard/actors"
 	"railyard/admin"
-	"railyard/examples/replicator/council"
 	"railyard/examples/replicator/internal/clients"
+	"railyard/examples/replicator/internal/council"
 	"railyard/examples/replicator/internal/diskwatch"
-	"railyard/examples/replicator/member"
-	"railyard/examples/replicator/replica"
-	"railyard/examples/replicator/store"
+	"railyard/examples/replicator/internal/member"
+	"railyard/examples/replicator/internal/replica"
+	"railyard/examples/replicator/internal/store"
 	"railyard/internal/base/span"
 	"railyard/rma"
 )

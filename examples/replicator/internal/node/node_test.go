@@ -19,8 +19,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/examples/replicator/client"
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/client"
+	"railyard/examples/replicator/internal/replica"
 	"railyard/internal/support/leaks"
 	"railyard/internal/support/ports"
 	"railyard/internal/support/testenv"

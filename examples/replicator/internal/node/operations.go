@@ -11,8 +11,8 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/examples/replicator/internal/control"
-	"railyard/examples/replicator/member"
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/member"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // Resign hands the roles of primary and Raft leader to another member, if this node has them. Call it before a planned Close.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/examples/replicator/store"
+	"railyard/examples/replicator/internal/store"
 )
 
 // fullDisk is a directory whose files have no room to be zeroed.

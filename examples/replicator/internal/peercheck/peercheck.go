@@ -14,7 +14,7 @@ import (
 
 	"railyard/actors"
 	"railyard/endpoint"
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"context"
 	"net"
 
-	"railyard/examples/replicator/client"
-	"railyard/examples/replicator/member"
+	"railyard/examples/replicator/internal/client"
+	"railyard/examples/replicator/internal/member"
 )
 
 // link is a session's attachment to the primary of one epoch.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 	"railyard/internal/support/bubble"
 )
 

@@ -13,11 +13,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/zap"
 
-	"railyard/examples/replicator/client"
+	"railyard/examples/replicator/internal/client"
 	"railyard/examples/replicator/internal/clients"
-	"railyard/examples/replicator/member"
-	"railyard/examples/replicator/nbd"
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/member"
+	"railyard/examples/replicator/internal/nbd"
+	"railyard/examples/replicator/internal/replica"
 	"railyard/internal/support/bubble"
 )
 

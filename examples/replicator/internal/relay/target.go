@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"syscall"
 
-	"railyard/examples/replicator/client"
-	"railyard/examples/replicator/nbd"
-	"railyard/examples/replicator/replica"
-	"railyard/examples/replicator/spare"
+	"railyard/examples/replicator/internal/client"
+	"railyard/examples/replicator/internal/nbd"
+	"railyard/examples/replicator/internal/replica"
+	"railyard/examples/replicator/internal/spare"
 )
 
 // The primary's refusals cross a stream as error numbers for which the volume has no other use.

@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"hash/crc32"
 
-	"railyard/examples/replicator/spare"
+	"railyard/examples/replicator/internal/spare"
 )
 
 // This file: an entry of the log.

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"railyard/examples/replicator/replica"
+	"railyard/examples/replicator/internal/replica"
 )
 
 // member is a machine with one disk: a replica.Member, and a real Store that carries out what it wants. Owner: the cluster.

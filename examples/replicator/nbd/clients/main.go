@@ -20,7 +20,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"railyard/examples/replicator/nbd"
+	"railyard/examples/replicator/internal/nbd"
 )
 
 const (

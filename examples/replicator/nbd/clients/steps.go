@@ -23,7 +23,7 @@ import (
 	"strings"
 	"time"
 
-	"railyard/examples/replicator/fio"
+	"railyard/examples/replicator/internal/fio"
 )
 
 // plain are the uses that every server of ours has to bear.
