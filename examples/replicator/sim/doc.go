@@ -14,6 +14,7 @@
 //	faults.go     crashes, stalls, cuts, elections, members that hear nothing; ending.go then all heals, and
 //	              everything is compared
 //	disks.go      wipes, salvage, backups, lost files, nodes gone for good, wrong flags, bit rot; extents.go damage and holes
+//	format1.go    a volume whose disks are in format 1 when the faults begin
 //	diskfaults.go disks that hang, are slow, full or return errors, and what the volume must do meanwhile
 //	upkeep.go     writes and trims beside a verification
 //	admin.go      handovers, changes of membership, growth

@@ -88,8 +88,8 @@ func (n *node) merge(e replica.Merge) {
 	n.step(replica.Merged{Ticket: e.Ticket, Extent: e.Extent, Bad: merged.Bad})
 }
 
-// carryOutVersion2 carries out the effects that only version 2 has.
-func (n *node) carryOutVersion2(effect replica.Effect) {
+// carryOutRest carries out the remaining effects.
+func (n *node) carryOutRest(effect replica.Effect) {
 	w := n.w
 	switch e := effect.(type) {
 	case replica.Admit:

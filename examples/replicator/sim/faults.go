@@ -15,6 +15,9 @@ func (w *world) begin() {
 	for _, c := range w.clients {
 		c.start()
 	}
+	if w.format1 {
+		w.storeInFormat1()
+	}
 	w.startGuests()
 	w.every(w.crash, func() { w.crashOne(w.any()) })
 	w.every(w.freeze, func() { w.freezeOne(w.any()) })
