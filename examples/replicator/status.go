@@ -91,8 +91,8 @@ func show(w io.Writer, s, before *node.Status) {
 	line("  epoch %d, record %d, primary %s, in sync %s; Raft leader %s",
 		s.Epoch, s.Last.Sequence, s.Primary, join(s.Roster.InSync), s.Leader)
 	line("  size %s, volume ID %s, generation %d", new(node.Bytes(s.Size)), cmp.Or(s.VolumeID, "none yet"), s.Generation)
-	if s.Unzeroed != nil && *s.Unzeroed > 0 {
-		line("  zeroing: %s of trimmed blocks left; do not copy the image yet", new(node.Bytes(*s.Unzeroed)))
+	if s.Unzeroed > 0 {
+		line("  zeroing: %s of trimmed blocks left; do not copy the image yet", new(node.Bytes(s.Unzeroed)))
 	}
 	for _, wait := range s.Waiting {
 		line("  waiting: %s", wait.Reason)

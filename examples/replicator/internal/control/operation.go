@@ -65,14 +65,11 @@ type Event struct {
 	Result   *Result          `json:",omitempty"`
 }
 
-// ErrOldNode means that the running node does not know Path.
-var ErrOldNode = errors.New("the running node is of an older release: restart it with this one")
-
 // Failure returns the result of an operation that ended with err.
 func Failure(err error) Result {
 	r := Result{Outcome: Failed, Message: err.Error()}
 	switch {
-	case errors.Is(err, member.ErrRefused), errors.Is(err, ErrOldNode):
+	case errors.Is(err, member.ErrRefused):
 		r.Outcome = Refused
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, member.ErrUnavailable):
 		r.Outcome = Incomplete
@@ -91,9 +88,6 @@ func Run(ctx context.Context, data string, q Request, progress func(member.Progr
 		return Result{}, fmt.Errorf("no running node answers in %s: %w", data, err)
 	}
 	defer response.Body.Close()
-	if response.StatusCode == http.StatusNotFound {
-		return Result{}, ErrOldNode
-	}
 	for events := json.NewDecoder(response.Body); ; {
 		var e Event
 		switch err := events.Decode(&e); {

@@ -14,7 +14,7 @@ import (
 // File expands a leading ~, ~USER, $HOME or ${HOME}, unless a file has the path as it is written.
 func File(path string) (string, error) { return expand(path, path) }
 
-// Data is File for a data directory. Up to v0.5.0 the path was taken literally, so it stays as it is if a volume's files are there.
+// Data is File for a data directory. The path stays as it is if a volume's files are in a directory literally named so.
 func Data(dir string) (string, error) {
 	return expand(dir, filepath.Join(dir, "log"), filepath.Join(dir, "image"), filepath.Join(dir, "index"))
 }

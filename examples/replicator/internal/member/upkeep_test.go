@@ -249,7 +249,7 @@ func TestTrimReachesEveryImage(t *testing.T) {
 	}
 }
 
-// v0.7.0 leaves such blocks behind if it opens the copies after a crash in a trim.
+// A copy has such blocks if a release without stale blocks in its index has opened it after a crash in a trim.
 func TestTrimmedBlockThatIsBadInEveryCopyIsRepaired(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)
 	g, p, _, _ := filledVolume(t)

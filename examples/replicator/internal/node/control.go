@@ -29,7 +29,7 @@ type Status struct {
 	Clients   []Client // of all reachable nodes
 	Exclusive bool     // a second writer is refused
 
-	Unzeroed *int64 // trimmed bytes that this node's image has yet to zero; nil from v0.9.0 and earlier, which do not say
+	Unzeroed int64 // trimmed bytes that this node's image has yet to zero
 }
 
 // Reach is how a member can be reached from a node.
@@ -96,7 +96,7 @@ func (n *Node) scrub(w http.ResponseWriter, r *http.Request) {
 func (n *Node) Status() Status {
 	roster := n.council.Roster()
 	s := Status{Node: n.node.Address(), Volume: n.cfg.Volume, Size: n.store.Size(), Level: n.cfg.Level, Status: n.member.Status(),
-		Leader: n.council.Leader(), Roster: roster, Exclusive: n.clients.Exclusive(), Unzeroed: new(n.store.Unzeroed())}
+		Leader: n.council.Leader(), Roster: roster, Exclusive: n.clients.Exclusive(), Unzeroed: n.store.Unzeroed()}
 	s.Clients, s.Waiting = n.listClients(s.Revoked), append(n.newcomers(&s), s.Waiting...)
 	for _, name := range roster.All() {
 		if string(name) == s.Node {

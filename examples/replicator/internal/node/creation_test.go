@@ -87,7 +87,7 @@ func TestDataInTheHomeDirectory(t *testing.T) {
 	require.FileExists(t, filepath.Join(home, "disk1/image"))
 	require.NoDirExists(t, "~")
 
-	// Up to v0.5.0 the volume was created here.
+	// A volume in a directory with that literal name stays there.
 	require.NoError(t, os.Mkdir("~", 0o700))
 	require.NoError(t, os.Rename(filepath.Join(home, "disk1"), "~/disk1"))
 	x.start(0, false)

@@ -55,7 +55,7 @@ func (v volume) Collect(to chan<- prometheus.Metric) {
 	say(descMembers, prometheus.GaugeValue, float64(len(s.Roster.Members)))
 	say(descDisk, prometheus.GaugeValue, yes[s.DiskFault != ""])
 	say(descDamaged, prometheus.GaugeValue, float64(s.Damaged))
-	say(descUnzeroed, prometheus.GaugeValue, float64(*s.Unzeroed))
+	say(descUnzeroed, prometheus.GaugeValue, float64(s.Unzeroed))
 	for _, name := range s.Roster.Members {
 		say(descDegraded, prometheus.GaugeValue, yes[slices.Contains(s.Degraded, name)], string(name))
 	}

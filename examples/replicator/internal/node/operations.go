@@ -76,7 +76,7 @@ func (n *Node) dispatch(ctx context.Context, q control.Request, progress func(me
 		c, err := n.member.Compare(ctx, progress)
 		return summarize(c), err
 	}
-	return control.Result{}, fmt.Errorf("unknown operation %q: %w", q.Kind, control.ErrOldNode)
+	return control.Result{}, fmt.Errorf("%w: the running node does not know the operation %q", member.ErrRefused, q.Kind)
 }
 
 func summarize(c member.Comparison) control.Result {

@@ -27,7 +27,7 @@ func TestPendingZeroingShowsInStatusAndMetrics(t *testing.T) {
 	x := configureTrio(t)
 	x.start(0, true)
 	running := x.nodes[0]
-	require.Equal(t, new(int64(0)), running.Status().Unzeroed)
+	require.Zero(t, running.Status().Unzeroed)
 	require.Contains(t, x.metrics(0), "replicator_unzeroed_bytes 0\n")
 
 	// A node opens its own store, so this view of it gets one that cannot zero.
@@ -43,5 +43,5 @@ func TestPendingZeroingShowsInStatusAndMetrics(t *testing.T) {
 	require.NoError(t, full.Append(t.Context(), store.Record{Epoch: 1, Sequence: 2, Length: 1 << 20, Zero: true}))
 	viewer := &trio{t: t, nodes: []*Node{view}}
 	require.Eventually(t, func() bool { return strings.Contains(viewer.metrics(0), "replicator_unzeroed_bytes 8192\n") }, limit, beat)
-	require.Equal(t, new(int64(8192)), view.Status().Unzeroed)
+	require.EqualValues(t, 8192, view.Status().Unzeroed)
 }

@@ -15,7 +15,7 @@ import (
 // The primary's refusals cross a stream as error numbers for which the volume has no other use.
 const (
 	errFenced  = syscall.EPERM      // the client is disconnected, and may write on a new connection
-	errRefused = syscall.EOPNOTSUPP // the client stays connected; a node of v0.2.0 passes this number on to it
+	errRefused = syscall.EOPNOTSUPP // the client stays connected
 )
 
 var errBarred = fmt.Errorf("another client is writing to this volume, or this one was evicted: %w", syscall.EPERM)

@@ -25,8 +25,7 @@ type Hello struct {
 	Epoch, Version uint64 // of the sender's roster
 	Members        []Name // in that roster, joining ones included
 
-	// Revision counts the additions to version 2 of the protocol: 1 has Hold, Held, DirtPart and ListItem, 2 has RevokedItem, and
-	// 3 has deferred comparisons.
+	// Revision is always the constant of that name. v0.12.0 reads it.
 	Revision    int    `json:",omitempty"`
 	DiskFault   string `json:",omitempty"` // why the sender's disk counts as failed
 	DiskDelayed bool   `json:",omitempty"` // it has lately used half of its deadline

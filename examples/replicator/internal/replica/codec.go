@@ -296,11 +296,11 @@ func visit(c *coder, kind byte, m Message) (byte, Message) {
 		c.content(&m.Copy)
 		return 15, made(c, m)
 	}
-	return visitRevised(c, kind, m)
+	return visitRest(c, kind, m)
 }
 
-// visitRevised continues visit with the messages that revisions have added.
-func visitRevised(c *coder, kind byte, m Message) (byte, Message) {
+// visitRest continues visit with the remaining messages.
+func visitRest(c *coder, kind byte, m Message) (byte, Message) {
 	switch m := m.(type) {
 	case DirtPart:
 		(*Dirt)(&m).fields(c)

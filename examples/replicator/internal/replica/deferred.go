@@ -9,8 +9,8 @@ import "slices"
 // CheckItem, which keeps its place in the stream. So a verification also covers an extent that is written all the time.
 
 const (
-	// deferrals is the revision that has deferredItem and compared.
-	deferrals = 3
+	// revision tells v0.12.0 that this member knows all messages, deferredItem and compared among them.
+	revision = 3
 	// maxDeferred is how many comparisons a primary sends ahead. Extents of 64 KiB make that 16 MiB for each round trip.
 	maxDeferred = 256
 )

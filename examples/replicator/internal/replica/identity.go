@@ -13,7 +13,7 @@ type Identity struct {
 	ID       uint64   // random; 0 until the members have agreed on one
 	Size     uint64   // of the volume when it got its ID
 	Founders []uint64 // State.Founder of the disks that the volume was created on
-	Legacy   bool     // version 1 members have held the volume, so a copy without an ID may belong to it
+	Legacy   bool     // the volume was stored in format 1, so a copy without an ID may belong to it
 	Forks    []Fork   // forced recoveries, oldest first
 }
 

@@ -48,21 +48,12 @@ const (
 
 	// Version 2.
 
-	ZeroItem    // a FillItem of zeroes, without data
-	PartialItem // a FillItem with damaged blocks, in Copy
-	FetchItem   // asks for the receiver's copy of an extent
-	GrowItem    // the volume has Extent extents from here on
-
-	// Revision 1.
-
-	ListItem // asks for a Dirt with the extents that may hold data
-
-	// Revision 2.
-
-	RevokedItem // replaces State.Revoked
-
-	// Revision 3.
-
+	ZeroItem     // a FillItem of zeroes, without data
+	PartialItem  // a FillItem with damaged blocks, in Copy
+	FetchItem    // asks for the receiver's copy of an extent
+	GrowItem     // the volume has Extent extents from here on
+	ListItem     // asks for a Dirt with the extents that may hold data
+	RevokedItem  // replaces State.Revoked
 	deferredItem // a CheckItem that later records may overtake
 )
 

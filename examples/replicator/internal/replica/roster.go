@@ -20,10 +20,10 @@ type Roster struct {
 
 	Joining  []Name   `json:",omitempty"` // being resynced to become members; they count for nothing yet
 	Size     uint64   `json:",omitempty"` // of the volume, once it has been revised
-	Revised  bool     `json:",omitempty"` // there was a Change, which version 1 members cannot follow
+	Revised  bool     `json:",omitempty"` // there was a Change, so the consensus takes its members from here
 	Identity Identity `json:",omitzero"`  // set once
 
-	// Replacing lets an interrupted replacement be told from a mistyped one. It is only advice: v0.2.0 members do not keep it.
+	// Replacing lets an interrupted replacement be told from a mistyped one. It is only advice.
 	Replacing []Replacement `json:",omitempty"`
 }
 
@@ -53,7 +53,7 @@ type Command struct {
 	Primary        Name
 	InSync         []Name
 
-	// A command with one of these has neither Primary nor InSync, so version 1 members reject it.
+	// A command with one of these has neither Primary nor InSync.
 	Identity *Identity `json:",omitempty"`
 	Change   *Change   `json:",omitempty"`
 }
@@ -84,7 +84,7 @@ func Found(members []Name) (Roster, error) {
 
 // Apply returns the roster after a command, or says why it is refused. It changes nothing in r.
 func (r *Roster) Apply(c Command) (Roster, error) {
-	if c.Identity != nil && r.Identity.ID == 0 { // Version stays, as it does at version 1 members
+	if c.Identity != nil && r.Identity.ID == 0 { // Version stays
 		next := *r
 		next.Identity = *c.Identity
 		return next, nil

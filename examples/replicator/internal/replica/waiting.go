@@ -111,8 +111,8 @@ func (m *Member) degraded() (list []Name) {
 	return list
 }
 
-// healthy reports whether the peer says that its copy is whole and its disk works. A member of version 1 keeps no contacts.
-func (c *contact) healthy() bool { return c == nil || c.hello.Whole && c.hello.DiskFault == "" }
+// healthy reports whether the peer says that its copy is whole and its disk works.
+func (c *contact) healthy() bool { return c.hello.Whole && c.hello.DiskFault == "" }
 
 func (m *Member) waitingForDisks() (list []Wait) {
 	const remedy = "repair the disk or free space on it, and the member rejoins by itself; or replace the disk"

@@ -69,7 +69,7 @@ func (m *Member) recordID(w Write) uint64 {
 // noteWriter takes the token of a record into the state, and reports whether that changed it.
 func (m *Member) noteWriter(h Header) bool {
 	token := h.ID
-	if token&tokenBit == 0 { // a version 1 primary does not say who wrote
+	if token&tokenBit == 0 { // a record of format 1 does not say who wrote
 		token = tokenAfter(h.Epoch)
 	}
 	changed := token != m.state.Writer

@@ -17,7 +17,7 @@ const (
 )
 
 var errStale = errors.New("store: the image still has the old data of trimmed blocks; nothing is lost, but do not copy the image " +
-	"or downgrade to v0.7.0 or earlier until the node has run again and zeroed them")
+	"until the node has run again and zeroed them")
 
 // upkeep decides when stale blocks are zeroed. Owner: the applier.
 type upkeep struct {
