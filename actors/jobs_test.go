@@ -111,10 +111,11 @@ func TestJobsLoseNothingToAnActorThatStallsForAWhile(t *testing.T) {
 	}
 }
 
-// Without the feature, the gateway's sends are released into MaxOverflow. No backpressure has told it that they may not arrive.
+// The records return to their first node, so the gateway's sends are released into MaxOverflow. No backpressure has told it that they may
+// not arrive.
 func TestAGatewayThatShutsDownWaitsForAnActorThatStalls(t *testing.T) {
 	const records, size = 48, 32 << 10
-	onBudget(t, 2, func(c *actors.Config) { withoutChains(c); c.ShutdownWait = time.Second }, func(t *testing.T, c *actorstest.Cluster, server *actorstest.Node) {
+	onBudget(t, 1, func(c *actors.Config) { c.ShutdownWait = time.Second }, func(t *testing.T, c *actorstest.Cluster, server *actorstest.Node) {
 		var relayed, written atomic.Int64
 		collector := copyOf(serving(server, func(actor.Context, []byte) {
 			if written.Add(1) == 1 {
@@ -126,9 +127,10 @@ func TestAGatewayThatShutsDownWaitsForAnActorThatStalls(t *testing.T) {
 			relayed.Add(1)
 		}))
 		for i := range records {
-			require.NoError(t, c.Node(2).Send(t.Context(), gateway, distinct(size, 2, i)))
+			server.System.Root.Send(gateway, distinct(size, 0, i))
 		}
 		require.Eventually(t, func() bool { return relayed.Load() == records }, 5*time.Second, linkDelay)
+		require.Positive(t, c.Node(1).Overflow())
 		require.NoError(t, c.Node(1).Shutdown(context.Background()))
 		require.Eventually(t, func() bool { return written.Load() == records }, time.Second, linkDelay)
 	})

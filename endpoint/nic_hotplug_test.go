@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/steering/paths"
 	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rail/railtest"
@@ -297,23 +298,28 @@ func TestFloodOfNICUpdatesCausesBoundedDials(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		dials := &countedKind{}
 		p := newHotplugBed(t, func(c *Config) {
-			c.DisableFeatures = []string{"paths"} // NICs are then announced as a plain list
 			dials.Kind = c.Kinds[rail.KindTCP]
 			c.Kinds = map[string]rail.Kind{rail.KindTCP: dials}
 		}, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24"})
-		own := p.b.nics.Snapshot().Devices[0]
+		own := p.b.nics.Snapshot().Devices[0].GetAddress()
+		nic := func(name, address string) paths.Address {
+			return paths.Address{Kind: rail.KindTCP, Address: address, Bound: address, NIC: name, Subnet: netip.MustParsePrefix("10.0.0.0/24")}
+		}
 		before, seconds := dials.count(), fewer(10)
 		for serial := range uint64(100 * seconds) {
-			news := &wire.Devices{Serial: serial + 10, Devices: []*wire.Device{own}}
-			for k := range wire.MaxDevices - 1 {
-				news.Devices = append(news.Devices, &wire.Device{Kind: rail.KindTCP, Address: fmt.Sprintf("10.9.%d.%d:1", serial%200, k)})
+			news := paths.Survey{Serial: serial + 10, Host: paths.Host{Addresses: []paths.Address{nic("eth0", own)}}}
+			for k := range 200 {
+				news.Host.Addresses = append(news.Host.Addresses, nic(fmt.Sprint("new", k), fmt.Sprintf("10.0.0.%d:%d", 3+k, 1+serial)))
 			}
-			b, err := wire.AppendDevices(nil, news)
+			report, err := news.Encode(nil)
+			require.NoError(t, err)
+			b, err := wire.AppendDevices(nil, &wire.Devices{Paths: report})
 			require.NoError(t, err)
 			p.ab.receiveRailUpdate(b)
 			pass(10 * time.Millisecond)
 			require.LessOrEqual(t, len(p.ab.Rails()), maxRails)
 		}
+		require.Greater(t, dials.count(), before, "the new NICs are tried")
 		require.Less(t, dials.count()-before, seconds*maxRails*10, "each rail a few times a second at most")
 		p.ab.receiveRailUpdate([]byte{0xff})
 		p.ab.receiveRailUpdate(nil) // older than what is known

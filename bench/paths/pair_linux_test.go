@@ -1,7 +1,6 @@
 package paths
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -39,8 +38,6 @@ type pair struct {
 	b              *testing.B
 	client, server node
 	actors         int
-	// timed, if not 0, replaces the CPU time of the process. It is for a benchmark that times only a part of its path.
-	timed time.Duration
 }
 
 // step performs one or more operations.
@@ -152,5 +149,5 @@ func (p *pair) usage() usage {
 	var bytes, reads, writes int64
 	_, err = fmt.Sscanf(string(text), "rchar: %d\nwchar: %d\nsyscr: %d\nsyscw: %d", &bytes, &bytes, &reads, &writes)
 	p.check(err)
-	return usage{cpu: cmp.Or(p.timed, time.Duration(r.Utime.Nano()+r.Stime.Nano())), calls: reads + writes}
+	return usage{cpu: time.Duration(r.Utime.Nano() + r.Stime.Nano()), calls: reads + writes}
 }

@@ -162,22 +162,25 @@ func TestReleaseWithdrawsAWaitingBind(t *testing.T) {
 }
 
 func TestOnePeersHistoryLeavesZeroCopyOn(t *testing.T) {
-	for name, history := range map[string]func(*testing.T, *pair, []byte){
-		"huge region": func(t *testing.T, p *pair, huge []byte) {
+	for name, c := range map[string]struct {
+		restarts int
+		history  func(*testing.T, *pair, []byte)
+	}{
+		"huge region": {0, func(t *testing.T, p *pair, huge []byte) {
 			p.awaitWrites(p.b.register(t, huge, readWrite).Key(), make([]byte, 64*kib), 1)
-		},
-		"failed bind": func(t *testing.T, p *pair, _ []byte) {
+		}},
+		"failed bind": {1, func(t *testing.T, p *pair, _ []byte) {
 			defer device(1).set(t, "bind_errno", int64(syscall.EINVAL))()
 			p.awaitWrites(p.b.register(t, make([]byte, mib), readWrite).Key(), make([]byte, 64*kib), 1)
-		},
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			huge := untouched(t, 3*gib)
-			p := connect(t, oneKey, 1)
-			history(t, p, huge)
+			p := connect(t, steady, 1)
+			c.history(t, p, huge)
 			pool := p.b.newPool(t, 8*mib)
 			p.awaitPooledReads(pool, 0)
-			require.EqualValues(t, 1, p.restarts())
+			require.EqualValues(t, c.restarts, p.restarts())
 
 			registered := device(1).since("registered_bytes")
 			for _, d := range []device{2, 4} {

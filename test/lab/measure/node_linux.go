@@ -16,7 +16,6 @@ const port = 7400
 // nodeConfig is what a node's process starts with.
 type nodeConfig struct {
 	Rails       []string // in the syntax of rail.ParseBinding
-	Without     []string // features
 	TLS         *identity
 	NoPolling   bool
 	OutageLimit time.Duration
@@ -59,7 +58,7 @@ func startNode(s *nodeproc.Server, config nodeConfig) (address string, err error
 }
 
 func newNode(s *nodeproc.Server, config nodeConfig) node {
-	cfg := actors.Config{Secret: []byte("the same on all nodes of the lab"), DisableFeatures: config.Without,
+	cfg := actors.Config{Secret: []byte("the same on all nodes of the lab"),
 		NoPolling: config.NoPolling, OutageLimit: config.OutageLimit}
 	cfg.Health.Floor, cfg.Health.Ceiling = config.Suspicion, config.Suspicion
 	for _, text := range config.Rails {

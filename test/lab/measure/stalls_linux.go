@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"railyard/rail"
 	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
 )
@@ -33,7 +34,6 @@ func stallsSuite() func(*report) {
 // fanIn describes a server on host B, and its clients on host A.
 type fanIn struct {
 	clients, connections int
-	without              []string // features
 	// standby puts every NIC but the first on standby, so that it is known which one is in use.
 	standby bool
 }
@@ -52,8 +52,7 @@ func (f fanIn) start(s *site) (clients processes) {
 }
 
 func (f fanIn) config(s *site, side lab.Side, port int) nodeConfig {
-	config := nodeConfig{Without: f.without,
-		Traffic: &trafficRole{Putters: 16, PutSize: 256 << 10, RequestSize: 64, Pause: 10 * ms, Echo: side == lab.B}}
+	config := nodeConfig{Traffic: &trafficRole{Putters: 16, PutSize: 256 << 10, RequestSize: 64, Pause: 10 * ms, Echo: side == lab.B}}
 	for nic := range s.Rails() {
 		binding := fmt.Sprintf("%s:%d,connections=%d", s.Address(side, nic), port, f.connections)
 		if f.standby && nic > 0 {
@@ -127,11 +126,11 @@ func connections(r *report, runs, senders int) {
 }
 
 // afterPause returns a measurement: how long a request takes that follows a pause, at whose end the rail in use was cut.
-func afterPause(pause time.Duration, cut lab.Cut, without ...string) func() time.Duration {
+func afterPause(pause time.Duration, cut lab.Cut) func() time.Duration {
 	return func() time.Duration {
 		s := newSite(lab.Options{Rails: 2})
 		defer s.close()
-		client := fanIn{clients: 1, connections: 1, without: without, standby: true}.start(s)[0]
+		client := fanIn{clients: 1, connections: 1, standby: true}.start(s)[0]
 		for range 20 { // until the round trips are measured
 			time.Sleep(25 * ms)
 			call(client, askCommand, nodeproc.None{})
@@ -143,15 +142,18 @@ func afterPause(pause time.Duration, cut lab.Cut, without ...string) func() time
 }
 
 func pauses(r *report, runs int, cut lab.Cut) {
+	// A pause must cost nothing: the request is noticed within one heartbeat, and moves after the shortest timeout.
 	const noise = 20 * ms
+	health := rail.HealthConfig{}.WithDefaults()
+	limit := health.Beat + health.Floor + noise
 	lengths := []time.Duration{100 * ms, time.Second, 10 * time.Second}
 	var measurements []func() time.Duration
 	for _, pause := range lengths {
-		measurements = append(measurements, afterPause(pause, cut), afterPause(pause, cut, "quiet-beats"))
+		measurements = append(measurements, afterPause(pause, cut))
 	}
 	m := medians(runs, measurements...)
 	for i, pause := range lengths {
-		r.expect(m[2*i] <= m[2*i+1]+noise, "after %v: %v; with constant heartbeats %v", pause, m[2*i], m[2*i+1])
+		r.expect(m[i] <= limit, "after %v: %v; the limit is %v", pause, m[i], limit)
 	}
 }
 
