@@ -1,13 +1,7 @@
 package main
 
 import (
-	"bytes"
-	"context"
-	"encoding/gob"
-	"encoding/json"
-	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"time"
@@ -15,9 +9,6 @@ import (
 	"railyard/test/releases/internal/history"
 	"railyard/test/releases/internal/world"
 )
-
-// runLimit ends a run in which virtual time has stopped. It is generous, because CI runs this at idle priority.
-const runLimit = 20 * time.Minute
 
 // runner runs programs, each in a process of its own.
 type runner struct {
@@ -43,23 +34,7 @@ func newRunner(root, dir string, releases []release, needed map[string]bool) (*r
 }
 
 func (r *runner) run(o world.Order) (*history.History, error) {
-	input, err := json.Marshal(o)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), runLimit)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, r.binary)
-	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=150") // one processor makes runs more alike, and cheaper
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(input), os.Stderr
-	output, err := cmd.Output()
-	h := new(history.History)
-	if err == nil {
-		err = gob.NewDecoder(bytes.NewReader(output)).Decode(h)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("program %s on %s: %w\n%.2000s", o.Program.Name(), o.Subject, err, output)
-	}
-	r.cpu += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
-	return h, nil
+	h, cpu, err := world.Exec(r.binary, o)
+	r.cpu += cpu
+	return h, err
 }
