@@ -49,7 +49,6 @@ func TestLongestDurationsMeanNever(t *testing.T) {
 		"Floor":        func(c *Config) { c.Health.Floor, c.Health.Ceiling = longest, longest },
 		"IdleBeat":     func(c *Config) { c.Health.IdleBeat = longest },
 		"ProcessBeat":  func(c *Config) { c.Health.ProcessBeat = longest },
-		"Linger":       func(c *Config) { c.Health.Linger = longest },
 		"Glance":       func(c *Config) { c.Health.Glance, c.Health.Late = longest, longest },
 		"Stall":        func(c *Config) { c.Health.Stall = math.MaxInt },
 		"Beat": func(c *Config) {

@@ -231,7 +231,7 @@ func (j *fakeJoiner) Vitals(_ wire.RailID, g wire.Generation) (Vitals, bool) {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	v := Vitals{RTT: time.Millisecond, Busy: !j.idle, InFlight: j.inFlight, Acked: uint64(j.answered),
+	v := Vitals{RTT: time.Millisecond, Overdue: overdueIf(!j.idle), InFlight: j.inFlight, Acked: uint64(j.answered),
 		Answered: j.answered, Heard: j.answered, OldestPing: j.oldest, Probation: j.probation}
 	if j.probation {
 		v.Withheld = 0.9

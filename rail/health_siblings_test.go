@@ -22,7 +22,7 @@ func TestSilentSiblingsShareAShorterTimeout(t *testing.T) {
 		"never below Floor": {Siblings{Count: 8, SilentSince: start, RTT: ms, MinRTT: ms}, 120 * ms},
 	} {
 		h := NewHealth(HealthConfig{}, start)
-		v := Vitals{RTT: 100 * ms, Jitter: 50 * ms, Busy: true, OldestPing: start, Siblings: c.siblings}
+		v := Vitals{RTT: 100 * ms, Jitter: 50 * ms, Overdue: start, OldestPing: start, Siblings: c.siblings}
 		now := start
 		for a := h.Assess(now, v); a.Verdict == Healthy; a = h.Assess(now, v) {
 			now = a.Next

@@ -62,6 +62,7 @@ func TestOneAckCoversMoreOfLargerOperations(t *testing.T) {
 		region, err := regions.Register(make([]byte, size), rma.RemoteWrite)
 		require.NoError(t, err)
 		p := newPair(t, regions)
+		p.ping()
 		p.s[0].Lane(0).Rate = 16000 * MiB
 		p.s[0].cfg.MaxChunk = MiB
 		for range 4 * MiB / min(size, 4*MiB) {

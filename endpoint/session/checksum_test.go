@@ -91,6 +91,7 @@ func TestReplannedChunkKeepsItsChecksum(t *testing.T) {
 func TestRevokeBeforeVerificationRefusesThePut(t *testing.T) {
 	const size = 40 << 10
 	p, region := newSummedPair(t, size)
+	p.ping()
 	op := Op{Kind: Put, Data: make([]byte, size)}
 	p.start(&op, region)
 	b := p.written()

@@ -16,6 +16,7 @@ import (
 func TestGroupIsReadWithOneCall(t *testing.T) {
 	const size, puts = 64 << 10, 16
 	p, region := newFastPair(t, size*puts)
+	p.ping()
 	for i := range puts {
 		p.start(&Op{Kind: Put, Data: pattern(i, size), Offset: uint64(i * size)}, region)
 	}

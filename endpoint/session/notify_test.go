@@ -12,6 +12,10 @@ import (
 // A put that fits one lane is written together with its Notify and with the previous put's Forget. The last Forget is sent by its timer.
 func TestPutNotifyAndForgetShareOneWrite(t *testing.T) {
 	h := newRig(t, 0, 2)
+	for _, ends := range h.gens { // or the first put would ping the other lane
+		h.s[0].Beat(h.now, ends[0])
+		h.move(0, ends)
+	}
 	for range 3 {
 		o := &Op{Kind: Put, Region: h.region.Key().Region(), Token: h.region.Key().Token(), Data: make([]byte, 4<<10),
 			Notify: &Message{Target: h.s[0].Intern("a"), Type: h.s[0].Intern("t")}}

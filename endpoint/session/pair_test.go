@@ -70,6 +70,12 @@ func (p *pair) settle() {
 	}
 }
 
+// ping exchanges a heartbeat, so that the next writes of side 0 need none.
+func (p *pair) ping() {
+	p.s[0].Beat(p.now, p.g[0])
+	p.settle()
+}
+
 // since adds the time from start to the locked time of side i.
 func (p *pair) since(i int, start time.Time) { p.locked[i] += time.Since(start) }
 

@@ -50,7 +50,6 @@ type link struct {
 
 	pulse  *rail.Health
 	lookAt time.Duration
-	busy   bool
 }
 
 func linkOf(g *session.Generation) *link { return g.User.(*link) }

@@ -17,7 +17,7 @@ func Of(s *session.Session, g *session.Generation, rails *railset.Snapshot, now 
 	result := rail.Vitals{
 		Heard: v.Heard, Answered: v.Answered, OldestPing: v.OldestPing, Asked: v.Asked, Delivering: v.Delivering,
 		Acked: v.AckedBytes, InFlight: v.InFlight, RTT: v.RoundTrip, Jitter: v.Jitter,
-		Busy: v.Busy, OnDemand: v.OnDemand, Overdue: v.Overdue,
+		Overdue: v.Overdue,
 		Probing: v.Probing, Probation: lane.OnProbation(now), Withheld: 1 - lane.Weight(),
 	}
 	if rails != nil {
