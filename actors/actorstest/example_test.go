@@ -30,4 +30,5 @@ func requestSurvivesPartition(t *testing.T) {
 
 func Example() {
 	_ = func(t *testing.T) { synctest.Test(t, requestSurvivesPartition) } // the body of a Test function
+	// Output:
 }

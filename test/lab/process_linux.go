@@ -52,16 +52,6 @@ func (l *Lab) Start(s Side, c Command) (*Process, error) {
 	return p, nil
 }
 
-// StartHere runs a command on this very host, without a lab. The child has to see by itself that this process is gone.
-func StartHere(c Command) (*Process, error) {
-	p := c.process()
-	if err := p.command.Start(); err != nil {
-		return nil, fmt.Errorf("lab: %s does not start: %w", c.Path, err)
-	}
-	go p.wait()
-	return p, nil
-}
-
 func (c Command) process() *Process {
 	p := &Process{command: exec.Command(c.Path, c.Args...), ended: make(chan struct{})}
 	p.command.Stdin, p.command.Stdout, p.command.Stderr = c.Stdin, c.Stdout, c.Stderr
