@@ -133,17 +133,16 @@ func (f *front) serve(server *nbd.Server, c net.Conn) {
 		cancel()
 	})
 	session, err := f.relay.Open(ctx, h.describe(), f.n.cfg.MultiConn)
-	switch {
-	case err == nil:
-		defer session.Close()
-		server.ServeConn(ctx, c, session.NBD())
-	default:
+	if err != nil {
 		const why = "no primary is serving; see `replicator status`"
 		if ctx.Err() == nil {
 			f.n.log.Warn("refusing a new client because "+why, zap.Error(err))
 		}
 		server.ServeConn(ctx, c, nbd.Session{Unavailable: why})
+		return
 	}
+	defer session.Close()
+	server.ServeConn(ctx, c, session.NBD())
 }
 
 // watch returns when ctx ends, or when this node is no longer a member and its clients would wait for a primary forever. Under
