@@ -33,6 +33,5 @@ func (e *Endpoint) Rails() (list []rail.Status) {
 // IndependentPaths returns how many of the rails that are up share no physical NIC with each other, at either host and in either
 // direction. With 2 or more, traffic continues when any one NIC fails. Bridges, bonds, VLANs and tunnels are followed to their ports,
 // and an interface that cannot be followed is taken to share them all. Switches and routers are not considered. An address without an
-// interface (loopback, a custom transport, a peer without the feature "paths") counts as a NIC of its own. Standby rails count, and
-// drained ones do not.
+// interface (loopback, a custom transport) counts as a NIC of its own. Standby rails count, and drained ones do not.
 func (e *Endpoint) IndependentPaths() int { return e.currentRails().IndependentPaths() }

@@ -17,7 +17,7 @@ const (
 	CodeMalformed                 // the target could not make sense of it
 	CodeLimit                     // a bound of the target is reached
 	CodeInternal                  // a bug at the target
-	CodeFault                     // the region's memory is not accessible; sent only if the feature "faults" is agreed
+	CodeFault                     // the region's memory is not accessible
 	codeEnd
 )
 

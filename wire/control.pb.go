@@ -201,23 +201,21 @@ type Hello struct {
 	Token             []byte                 `protobuf:"bytes,13,opt,name=token,proto3" json:"token,omitempty"`  // first hello without a shared secret: the session's random one
 	Rail              uint32                 `protobuf:"varint,14,opt,name=rail,proto3" json:"rail,omitempty"`   // at most 65535
 	Generation        uint64                 `protobuf:"varint,15,opt,name=generation,proto3" json:"generation,omitempty"`
-	Local             string                 `protobuf:"bytes,16,opt,name=local,proto3" json:"local,omitempty"`                              // the dialer's device address
-	Remote            string                 `protobuf:"bytes,17,opt,name=remote,proto3" json:"remote,omitempty"`                            // the address dialed
-	Devices           []*Device              `protobuf:"bytes,18,rep,name=devices,proto3" json:"devices,omitempty"`                          // at most 256
-	Fenced            []*Fenced              `protobuf:"bytes,19,rep,name=fenced,proto3" json:"fenced,omitempty"`                            // the unsettled generations of all rails, at most 256
-	Window            uint64                 `protobuf:"varint,20,opt,name=window,proto3" json:"window,omitempty"`                           // bytes of messages that the peer may have in flight, at most
-	MaxMessage        uint64                 `protobuf:"varint,21,opt,name=max_message,json=maxMessage,proto3" json:"max_message,omitempty"` // bytes of the largest message taken
-	Mac               []byte                 `protobuf:"bytes,22,opt,name=mac,proto3" json:"mac,omitempty"`                                  // 32 bytes, or empty
-	// With the feature "paths":
-	Pinned  bool   `protobuf:"varint,23,opt,name=pinned,proto3" json:"pinned,omitempty"`  // the dialer's socket is bound to its NIC
-	Probe   bool   `protobuf:"varint,24,opt,name=probe,proto3" json:"probe,omitempty"`    // asks for an Answer only, and joins no rail
-	Paths   []byte `protobuf:"bytes,25,opt,name=paths,proto3" json:"paths,omitempty"`     // probe: the sender's path report, or empty
-	Padding []byte `protobuf:"bytes,26,opt,name=padding,proto3" json:"padding,omitempty"` // probe: to be echoed, to test full-size packets
-	// With the feature "memory-budget":
-	FirstWindow   uint64 `protobuf:"varint,40,opt,name=first_window,json=firstWindow,proto3" json:"first_window,omitempty"` // the part of window that the peer may use until it is told otherwise
-	Clock         int64  `protobuf:"varint,49,opt,name=clock,proto3" json:"clock,omitempty"`                                // the monotonic clock of the sender, in nanoseconds
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Local             string                 `protobuf:"bytes,16,opt,name=local,proto3" json:"local,omitempty"`                                 // the dialer's device address
+	Remote            string                 `protobuf:"bytes,17,opt,name=remote,proto3" json:"remote,omitempty"`                               // the address dialed
+	Devices           []*Device              `protobuf:"bytes,18,rep,name=devices,proto3" json:"devices,omitempty"`                             // at most 256
+	Fenced            []*Fenced              `protobuf:"bytes,19,rep,name=fenced,proto3" json:"fenced,omitempty"`                               // the unsettled generations of all rails, at most 256
+	Window            uint64                 `protobuf:"varint,20,opt,name=window,proto3" json:"window,omitempty"`                              // bytes of messages that the peer may have in flight, at most
+	MaxMessage        uint64                 `protobuf:"varint,21,opt,name=max_message,json=maxMessage,proto3" json:"max_message,omitempty"`    // bytes of the largest message taken
+	Mac               []byte                 `protobuf:"bytes,22,opt,name=mac,proto3" json:"mac,omitempty"`                                     // 32 bytes, or empty
+	Pinned            bool                   `protobuf:"varint,23,opt,name=pinned,proto3" json:"pinned,omitempty"`                              // the dialer's socket is bound to its NIC
+	Probe             bool                   `protobuf:"varint,24,opt,name=probe,proto3" json:"probe,omitempty"`                                // asks for an Answer only, and joins no rail
+	Paths             []byte                 `protobuf:"bytes,25,opt,name=paths,proto3" json:"paths,omitempty"`                                 // probe: the sender's path report, or empty
+	Padding           []byte                 `protobuf:"bytes,26,opt,name=padding,proto3" json:"padding,omitempty"`                             // probe: to be echoed, to test full-size packets
+	FirstWindow       uint64                 `protobuf:"varint,40,opt,name=first_window,json=firstWindow,proto3" json:"first_window,omitempty"` // the part of window that the peer may use until it is told otherwise
+	Clock             int64                  `protobuf:"varint,49,opt,name=clock,proto3" json:"clock,omitempty"`                                // the monotonic clock of the sender, in nanoseconds
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Hello) Reset() {
@@ -611,28 +609,26 @@ func (x *Fenced) GetDone() bool {
 
 // Answer accepts or refuses a hello.
 type Answer struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	Code        RefusalCode            `protobuf:"varint,1,opt,name=code,proto3,enum=railyard.wire.RefusalCode" json:"code,omitempty"`
-	Reason      string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"` // for people; at most 1024 bytes
-	Node        string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
-	Incarnation []byte                 `protobuf:"bytes,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"` // 16 bytes; may be empty in a refusal
-	Name        string                 `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
-	Nonce       []byte                 `protobuf:"bytes,6,opt,name=nonce,proto3" json:"nonce,omitempty"`     // 32 bytes: the nonce of the Hello, echoed
-	Session     []byte                 `protobuf:"bytes,7,opt,name=session,proto3" json:"session,omitempty"` // 16 bytes; may be empty in a refusal
-	Epoch       uint64                 `protobuf:"varint,8,opt,name=epoch,proto3" json:"epoch,omitempty"`
-	Devices     []*Device              `protobuf:"bytes,9,rep,name=devices,proto3" json:"devices,omitempty"` // at most 256
-	Fenced      []*Fenced              `protobuf:"bytes,10,rep,name=fenced,proto3" json:"fenced,omitempty"`  // at most 256
-	Window      uint64                 `protobuf:"varint,11,opt,name=window,proto3" json:"window,omitempty"`
-	MaxMessage  uint64                 `protobuf:"varint,12,opt,name=max_message,json=maxMessage,proto3" json:"max_message,omitempty"`
-	Mac         []byte                 `protobuf:"bytes,13,opt,name=mac,proto3" json:"mac,omitempty"`        // 32 bytes, or empty
-	Serial      uint64                 `protobuf:"varint,14,opt,name=serial,proto3" json:"serial,omitempty"` // of the devices, as in Devices
-	Device      string                 `protobuf:"bytes,15,opt,name=device,proto3" json:"device,omitempty"`  // the address, as devices has it, at which the connection came in
-	// With the feature "paths":
-	Paths   []byte `protobuf:"bytes,16,opt,name=paths,proto3" json:"paths,omitempty"`     // the acceptor's path report: to a first hello, or with "roles" to any
-	Padding []byte `protobuf:"bytes,17,opt,name=padding,proto3" json:"padding,omitempty"` // to a probe: its padding
-	// With the feature "memory-budget":
-	FirstWindow   uint64 `protobuf:"varint,40,opt,name=first_window,json=firstWindow,proto3" json:"first_window,omitempty"` // as in Hello
-	Clock         int64  `protobuf:"varint,49,opt,name=clock,proto3" json:"clock,omitempty"`                                // as in Hello
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Code          RefusalCode            `protobuf:"varint,1,opt,name=code,proto3,enum=railyard.wire.RefusalCode" json:"code,omitempty"`
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"` // for people; at most 1024 bytes
+	Node          string                 `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
+	Incarnation   []byte                 `protobuf:"bytes,4,opt,name=incarnation,proto3" json:"incarnation,omitempty"` // 16 bytes; may be empty in a refusal
+	Name          string                 `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`
+	Nonce         []byte                 `protobuf:"bytes,6,opt,name=nonce,proto3" json:"nonce,omitempty"`     // 32 bytes: the nonce of the Hello, echoed
+	Session       []byte                 `protobuf:"bytes,7,opt,name=session,proto3" json:"session,omitempty"` // 16 bytes; may be empty in a refusal
+	Epoch         uint64                 `protobuf:"varint,8,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Devices       []*Device              `protobuf:"bytes,9,rep,name=devices,proto3" json:"devices,omitempty"` // at most 256
+	Fenced        []*Fenced              `protobuf:"bytes,10,rep,name=fenced,proto3" json:"fenced,omitempty"`  // at most 256
+	Window        uint64                 `protobuf:"varint,11,opt,name=window,proto3" json:"window,omitempty"`
+	MaxMessage    uint64                 `protobuf:"varint,12,opt,name=max_message,json=maxMessage,proto3" json:"max_message,omitempty"`
+	Mac           []byte                 `protobuf:"bytes,13,opt,name=mac,proto3" json:"mac,omitempty"`                                     // 32 bytes, or empty
+	Serial        uint64                 `protobuf:"varint,14,opt,name=serial,proto3" json:"serial,omitempty"`                              // of the devices, as in Devices
+	Device        string                 `protobuf:"bytes,15,opt,name=device,proto3" json:"device,omitempty"`                               // the address, as devices has it, at which the connection came in
+	Paths         []byte                 `protobuf:"bytes,16,opt,name=paths,proto3" json:"paths,omitempty"`                                 // the acceptor's path report, or empty
+	Padding       []byte                 `protobuf:"bytes,17,opt,name=padding,proto3" json:"padding,omitempty"`                             // to a probe: its padding
+	FirstWindow   uint64                 `protobuf:"varint,40,opt,name=first_window,json=firstWindow,proto3" json:"first_window,omitempty"` // as in Hello
+	Clock         int64                  `protobuf:"varint,49,opt,name=clock,proto3" json:"clock,omitempty"`                                // as in Hello
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -805,7 +801,7 @@ type Confirm struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Mac           []byte                 `protobuf:"bytes,1,opt,name=mac,proto3" json:"mac,omitempty"`       // 32 bytes, or empty
 	Fenced        []*Fenced              `protobuf:"bytes,2,rep,name=fenced,proto3" json:"fenced,omitempty"` // at most 256
-	Paths         []byte                 `protobuf:"bytes,3,opt,name=paths,proto3" json:"paths,omitempty"`   // with the feature "roles": the dialer's path report, or empty
+	Paths         []byte                 `protobuf:"bytes,3,opt,name=paths,proto3" json:"paths,omitempty"`   // the dialer's path report, or empty
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -867,8 +863,8 @@ type Devices struct {
 	Serial  uint64                 `protobuf:"varint,1,opt,name=serial,proto3" json:"serial,omitempty"`      // rises with each change; what is not above the newest is dropped
 	Devices []*Device              `protobuf:"bytes,2,rep,name=devices,proto3" json:"devices,omitempty"`     // of the acceptor, all of them; at most 256
 	Rails   []uint32               `protobuf:"varint,3,rep,packed,name=rails,proto3" json:"rails,omitempty"` // of the opener: the numbers of all its rails; at most 256
-	Paths   []byte                 `protobuf:"bytes,4,opt,name=paths,proto3" json:"paths,omitempty"`         // with the feature "paths": a path report of either end, and no other field
-	// With the feature "roles", each in a message of its own:
+	Paths   []byte                 `protobuf:"bytes,4,opt,name=paths,proto3" json:"paths,omitempty"`         // a path report of either end, and no other field
+	// Each in a message of its own:
 	Vacated uint64  `protobuf:"varint,5,opt,name=vacated,proto3" json:"vacated,omitempty"` // serial of a path report: the sender has nothing in flight on the NICs that it lists as drained
 	Redial  *Redial `protobuf:"bytes,6,opt,name=redial,proto3" json:"redial,omitempty"`
 	// With vacated, of the rails that remain, in the direction in which the sender sends. It repeats the message when these change.

@@ -14,7 +14,7 @@ type Retired struct {
 	Rejected   bool   // the frame after Count was malformed and went down with the generation
 	Refusals   Refusals
 	// Unfenced means that Count is final, but the sender's HCA may still apply RDMA writes. It is not answered, and a Retired without
-	// it follows. It is sent only if the feature "early-retire" is agreed, and never in a handshake.
+	// it follows. It is never sent in a handshake.
 	Unfenced bool
 }
 

@@ -11,8 +11,7 @@ import (
 	"railyard/internal/protoactor"
 )
 
-// LinkedPrefix before the kind of a spawn request asks the activator to stop the actor when the request's session ends. A release that
-// does not know it has no such kind, so it cannot start an unlinked actor by mistake.
+// LinkedPrefix before the kind of a spawn request asks the activator to stop the actor when the request's session ends.
 const LinkedPrefix = "railyard-$linked:"
 
 // Adopt makes a child of an actor that was spawned with a link, and returns the PID under which its parent knows it. Call it in the

@@ -2,7 +2,7 @@ package sessionapi
 
 import "time"
 
-// This file has the owner's side of the feature "receipts" (docs/internals/protocol.md, rule 12). The type parameter D is always
+// This file has the owner's side of decode acks (docs/internals/protocol.md, rule 12). The type parameter D is always
 // session.Delivery, which this package cannot import.
 
 // The targets of system messages that the session's owner handles.
@@ -41,7 +41,7 @@ type DecodeQueue[D any] interface {
 	Arrived() time.Duration
 }
 
-// UseDecodeQueues registers the owner of a session. One that agrees to the feature must call it before the first lane is up.
+// UseDecodeQueues registers the owner of a session. It must be called before the first lane is up.
 func UseDecodeQueues[D any](s Session, owner DecodeQueueOwner[D]) {
 	s.(interface {
 		UseDecodeQueues(owner DecodeQueueOwner[D])

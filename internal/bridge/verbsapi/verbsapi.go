@@ -20,7 +20,7 @@ type Ports interface {
 	Has(b rail.Binding, ip netip.Addr) bool
 }
 
-// Prober tests the RDMA path of a connection that will not become a rail. It needs the feature "rdma-probes".
+// Prober tests the RDMA path of a connection that will not become a rail.
 type Prober interface {
 	// Probe connects a queue pair, and moves a small packet and one of the path's MTU in each direction. With pinBuffers, both ends then
 	// pin as much memory as a rail needs.
@@ -31,7 +31,7 @@ type Prober interface {
 
 // Splitter exposes regions that may be too large for one remote key.
 type Splitter interface {
-	// TryExpose is that of verbs.Conn. If the peer has the feature "split-keys", there may be more than one piece.
+	// TryExpose is that of verbs.Conn. There may be more than one piece.
 	TryExpose(r *rma.Region) (e rail.Exposed, pieces iova.Pieces, ready bool, err error)
 }
 

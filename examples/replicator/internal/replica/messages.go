@@ -46,8 +46,6 @@ const (
 	EndItem                    // the image is whole
 	CheckItem                  // the checksum of an extent, to compare
 
-	// Version 2.
-
 	ZeroItem     // a FillItem of zeroes, without data
 	PartialItem  // a FillItem with damaged blocks, in Copy
 	FetchItem    // asks for the receiver's copy of an extent
