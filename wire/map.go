@@ -32,8 +32,7 @@ type Mapped struct {
 	Key     uint32
 	Address uint64
 	Length  uint64 // bytes of the region; 0 unless Code is OK
-	// Pending, with CodeLimit, means that the region is still being registered, so a later Map may get a key. It is sent only if the
-	// feature "pending-keys" is agreed.
+	// Pending, with CodeLimit, means that the region is still being registered, so a later Map may get a key.
 	Pending bool
 }
 

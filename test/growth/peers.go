@@ -78,7 +78,8 @@ func adminPages(s *site, n int) {
 	time.Sleep(time.Second)
 	for _, page := range []string{"api/state", "metrics"} {
 		s.step("/"+page, func() {
-			answer := must(http.DefaultClient.Do(must(http.NewRequestWithContext(s.ctx, http.MethodGet, hub.AdminURL()+page, nil))))
+			answer, err := http.DefaultClient.Do(must(http.NewRequestWithContext(s.ctx, http.MethodGet, hub.AdminURL()+page, nil)))
+			check(err)
 			defer answer.Body.Close()
 			if must(io.Copy(io.Discard, answer.Body)); answer.StatusCode != http.StatusOK {
 				panic(answer.Status)

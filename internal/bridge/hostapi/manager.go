@@ -21,7 +21,7 @@ type Manager interface {
 	SaidGoodbye(address string, process wire.NodeID) bool
 	// Memory returns the tracker in which each put and get counts as a user of its local memory, from its start to its completion.
 	Memory() *mem.Tracker
-	// CancelOrphanedGets cancels the gets into some memory that were requested by message, and whose requester has stopped or was restarted.
+	// CancelOrphanedGets cancels the gets into some memory that were requested by message, and whose requester has stopped or restarted.
 	CancelOrphanedGets(into *mem.Tracked)
 	// AnnounceReady tells the peers that have a session that the [Starter] has become ready.
 	AnnounceReady()

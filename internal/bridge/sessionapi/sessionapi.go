@@ -51,8 +51,7 @@ type Session interface {
 	UseCPU(*CPU)
 	// Answered reports whether the peer has replied to a ping on a generation.
 	Answered(Generation) bool
-	// SplitKey gives the keys of a region that is exposed in several pieces. Generation.Mapped follows, under the same lock. It needs the
-	// feature "split-keys".
+	// SplitKey gives the keys of a region that is exposed in several pieces. Generation.Mapped follows, under the same lock.
 	SplitKey(g Generation, region uint64, pieces iova.Pieces)
 	// TestsHCA reports whether the owner must test the HCA of a generation whenever it calls Generation.ReportSocket.
 	TestsHCA(Generation) bool

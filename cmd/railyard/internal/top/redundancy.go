@@ -13,7 +13,8 @@ func (d *drawing) redundancy(peers []snapshot.Endpoint) {
 	if len(peers) == 0 {
 		return
 	}
-	peers = slices.SortedStableFunc(slices.Values(peers), func(a, b snapshot.Endpoint) int { return a.IndependentPaths - b.IndependentPaths })
+	peers = slices.Clone(peers)
+	slices.SortStableFunc(peers, func(a, b snapshot.Endpoint) int { return a.IndependentPaths - b.IndependentPaths })
 	var parts []string
 	for _, e := range peers {
 		parts = append(parts, fmt.Sprintf("%d to %s", e.IndependentPaths, e.Name))
