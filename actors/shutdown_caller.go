@@ -14,7 +14,7 @@ import (
 // This file finds out from its stack what the caller of Shutdown is in the middle of, since Shutdown cannot wait for that.
 
 var (
-	endpointPackage = reflect.TypeFor[endpoint.Manager]().PkgPath() + "."
+	endpointPackage = reflect.TypeFor[endpoint.Manager]().PkgPath()
 	railPackage     = reflect.TypeFor[rail.Event]().PkgPath() + "."
 )
 
@@ -39,7 +39,7 @@ func caller() (from callSite) {
 		from.actor = from.actor || protoactor.RunsActor(frame.Function) || frame.Function == taskWork
 		from.grain = from.grain || protoactor.RunsGrain(frame.Function) || local.ContinuesGrain(frame.Function)
 		from.await = from.await || frame.Function == taskWork
-		from.node = from.node || in(endpointPackage) || in(railPackage) || activator
+		from.node = from.node || in(endpointPackage+".") || in(endpointPackage+"/internal/") || in(railPackage) || activator
 		from.delivering = from.delivering || in(ownPackage+".(*posting).") || in(ownPackage+".host.Decode")
 		from.activator = from.activator || activator || protoactor.RunsPool(frame.Function) // a spawn waits for its pool's routees
 	}
