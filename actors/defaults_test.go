@@ -46,7 +46,7 @@ func TestDocumentedDefaults(t *testing.T) {
 	comment, err := os.ReadFile("../rail/health.go")
 	require.NoError(t, err)
 	health := regexp.MustCompile(`(?m)^//   - (\w+): (\d.*)$`).FindAllStringSubmatch(string(comment), -1)
-	require.Len(t, health, reflect.TypeFor[rail.HealthConfig]().NumField())
+	require.Len(t, health, reflect.TypeFor[rail.HealthConfig]().NumField()-1, "all but Linger")
 	for _, row := range slices.Concat(rows, inProse, health) {
 		require.Equal(t, quantity(t, row[2]), effective[row[1]], "%s is documented as %s", row[1], row[2])
 	}

@@ -280,7 +280,7 @@ func stripper(t testing.TB) *strippingRelay {
 	return &strippingRelay{Listener: l, t: t}
 }
 
-// run relays connections until the listener closes, and removes the features from each challenge.
+// run relays connections until the listener closes, and removes the offer of TLS from each challenge.
 func (r *strippingRelay) run(target string) {
 	for {
 		near, err := r.Accept()
@@ -298,7 +298,7 @@ func (r *strippingRelay) run(target string) {
 			if wire.ReadHandshake(far, wire.KindChallenge, c) != nil {
 				return
 			}
-			c.Features = 0
+			c.Features &^= wire.FeatureTLS
 			b, err := wire.AppendHandshake(nil, wire.KindChallenge, c)
 			if err != nil {
 				return
