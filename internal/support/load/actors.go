@@ -91,6 +91,8 @@ type targetActor struct {
 	side *Side
 	stop func()
 	last Target // the counters as they were before the message
+	// finished is set once the run is over. No slot is offered afterwards, since the other node may have gone.
+	finished bool
 }
 
 func (a *targetActor) Receive(ctx actor.Context) {
@@ -113,6 +115,9 @@ func (a *targetActor) Receive(ctx actor.Context) {
 	case *Full:
 		t.Full(m, now)
 	case tick:
+		if a.finished {
+			break
+		}
 		var plots []*Plot
 		plots, err = t.Due(now)
 		for _, p := range plots {
@@ -123,6 +128,7 @@ func (a *targetActor) Receive(ctx actor.Context) {
 		defer ctx.Respond(forgo{})
 	case finish:
 		t.Finish()
+		a.finished = true
 		defer ctx.Respond(finish{})
 	}
 	if err != nil {
