@@ -73,6 +73,7 @@ func selectAddresses(named []rail.Binding, host rail.Host, kept []rail.Binding, 
 		s.add(b)
 	}
 	s.addSpares()
+	s.addFirstAddresses()
 	s.lendAddresses()
 	for _, b := range kept {
 		if b.Kind == rail.KindTCP && s.find(b) == nil && len(s.holders[paths.IP(b.Address)]) > 0 {
@@ -211,6 +212,28 @@ func (s *selection) addSpares() {
 			} else if tunnel && i == 0 {
 				add(rail.LocalAddress{Card: d.Name, Prefix: p}, hasMain)
 			}
+		}
+	}
+}
+
+// addFirstAddresses adds the address that the kernel lists first for each NIC that is named with a port. A more stable one may be the NIC's
+// main address, but rail.Card promises this one, and peers may be configured with it.
+func (s *selection) addFirstAddresses() {
+	for _, b := range s.named {
+		d := s.cards[b.Name]
+		if !b.Follows() || b.Group() || d == nil || len(d.Addresses) == 0 {
+			continue
+		}
+		i := slices.IndexFunc(s.host.Addresses, func(a rail.LocalAddress) bool {
+			return a.Card == d.Name && slices.Contains(d.Addresses, a.Prefix) && a.Prefix.Addr().Is4() == d.Addresses[0].Addr().Is4()
+		})
+		if i < 0 {
+			continue
+		}
+		first := b.At(d.Name, s.host.Addresses[i].Prefix.Addr())
+		served := slices.ContainsFunc(s.wants, func(w *want) bool { return w.Address == first.Address })
+		if first.Advertise = ""; !served && paths.PortOf(first.Address) != 0 {
+			s.add(first).spare = true
 		}
 	}
 }
