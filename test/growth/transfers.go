@@ -20,6 +20,8 @@ var transfers = []dimension{
 		expected: "the first hundreds share the memory for windows, and each further stream needs more frames"},
 	{name: "many streams", small: 2000, large: 20000, rails: 2, power: 1, run: streams},
 	{name: "rails", small: 4, large: 40, power: 1, run: rails},
+	{name: "idle rails", small: 4, large: 40, power: 1, run: idleRails,
+		expected: "a session has at most 64 rails, and 40 take 1 % of a core"},
 	{name: "pairs of NICs", small: 4, large: 40, power: 2, run: nicPairs}, // a node tries each pair
 }
 
@@ -121,7 +123,12 @@ func rails(s *site, n int) {
 	ref, data := b.Ref(must(b.Register(make([]byte, 4<<20), readWrite))), make([]byte, 4<<20)
 	s.step("5,000 calls", func() { repeat(5000, func() { s.call(a, b) }) })
 	s.step("200 puts of 4 MiB", func() { repeat(200, func() { check(a.Put(s.ctx, ref, 0, data)) }) })
-	s.step("30 s idle", func() { time.Sleep(30 * time.Second) })
+}
+
+func idleRails(s *site, n int) {
+	s.rails = n
+	s.pair(actors.Config{})
+	s.step("30 s", func() { time.Sleep(30 * time.Second) })
 }
 
 func nicPairs(s *site, n int) {
