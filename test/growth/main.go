@@ -7,8 +7,8 @@
 // Each dimension runs at two sizes, each in a process of its own with one processor, on in-memory rails and in virtual time. The figures
 // are those of all nodes together. The collector does not run during a step, since its cost depends on the whole heap.
 //
-// A step is too steep if its CPU time or its allocations grow more than twice as fast as its work. The program then exits with 1, unless the
-// dimension names what bounds that growth.
+// A step is too steep if its CPU time or its allocations grow more than twice as fast as its work. The program then exits with 1, unless
+// the dimension names what bounds that growth.
 package main
 
 import (
