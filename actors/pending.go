@@ -4,9 +4,9 @@ import (
 	"strings"
 
 	"railyard/actors/internal/stream"
+	"railyard/endpoint/flow/outbound"
 	"railyard/internal/base/shutdown"
 	"railyard/internal/bridge/hostapi"
-	"railyard/internal/flow/outbound"
 )
 
 // This file tells Shutdown which messages are the application's.

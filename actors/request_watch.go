@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"railyard/actors/internal/request"
-	"railyard/internal/flow/outbound"
+	"railyard/endpoint/flow/outbound"
 	"railyard/internal/protoactor"
 )
 

@@ -17,9 +17,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"railyard/internal/base/splice"
 	"railyard/internal/support/certs"
 	"railyard/internal/support/testenv"
+	"railyard/rail/splice"
 	"railyard/snapshot"
 )
 

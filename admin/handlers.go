@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"railyard/internal/problems"
+	"railyard/admin/problems"
 )
 
 //go:embed page

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"railyard/admin/problems"
 	"railyard/internal/base/escape"
-	"railyard/internal/problems"
 	"railyard/snapshot"
 )
 

@@ -4,8 +4,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint/internal/handshake"
+	"railyard/endpoint/railset"
 	"railyard/internal/base/cause"
-	"railyard/internal/steering/railset"
 	"railyard/rail"
 	"railyard/rma"
 )

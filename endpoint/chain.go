@@ -4,10 +4,10 @@ import (
 	"sync"
 	"time"
 
-	"railyard/internal/flow/outbound"
+	"railyard/endpoint/flow/outbound"
 )
 
-// This file answers the peers that ask whether their stalled senders may be part of a wait cycle (internal/flow/outbound/chain.go).
+// This file answers the peers that ask whether their stalled senders may be part of a wait cycle (endpoint/flow/outbound/chain.go).
 
 // inquiryPause separates two rounds of answers. Each takes the lock of every endpoint.
 const inquiryPause = 20 * time.Millisecond

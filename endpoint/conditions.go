@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"railyard/internal/flow/presence"
+	"railyard/endpoint/flow/presence"
 )
 
 // condition is something about an endpoint's state that a goroutine waits for. It is evaluated under the endpoint's lock, by whichever

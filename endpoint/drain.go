@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"railyard/endpoint/internal/handshake"
+	"railyard/endpoint/railset"
 	"railyard/internal/base/escape"
 	"railyard/internal/base/shutdown"
-	"railyard/internal/steering/paths"
-	"railyard/internal/steering/railset"
 	"railyard/rail"
+	"railyard/rail/paths"
 	"railyard/rma"
 )
 

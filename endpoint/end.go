@@ -6,8 +6,8 @@ import (
 
 	"go.uber.org/zap"
 
+	"railyard/endpoint/flow/outbound"
 	"railyard/internal/base/cause"
-	"railyard/internal/flow/outbound"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/supervision"

@@ -4,10 +4,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"railyard/endpoint/flow/outbound"
+	"railyard/endpoint/flow/presence"
 	"railyard/endpoint/internal/locate"
 	"railyard/internal/base/cause"
-	"railyard/internal/flow/outbound"
-	"railyard/internal/flow/presence"
 	"railyard/rma"
 )
 

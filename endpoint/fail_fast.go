@@ -5,10 +5,10 @@ import (
 	"context"
 	"time"
 
+	"railyard/endpoint/flow/outbound"
+	"railyard/endpoint/flow/presence"
 	"railyard/internal/base/cause"
 	"railyard/internal/bridge/hostapi"
-	"railyard/internal/flow/outbound"
-	"railyard/internal/flow/presence"
 	"railyard/rma"
 )
 

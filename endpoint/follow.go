@@ -3,9 +3,9 @@ package endpoint
 import (
 	"time"
 
+	"railyard/endpoint/flow/outbound"
+	"railyard/endpoint/flow/presence"
 	"railyard/endpoint/internal/dialgate"
-	"railyard/internal/flow/outbound"
-	"railyard/internal/flow/presence"
 )
 
 // noteHeldUp records that the route's absent peer has held up a message, so that the node keeps looking for it. A reply does not count,

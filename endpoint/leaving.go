@@ -4,12 +4,12 @@ import (
 	"context"
 	"time"
 
+	"railyard/endpoint/flow/outbound"
+	"railyard/endpoint/flow/presence"
 	"railyard/internal/bridge/sessionapi"
-	"railyard/internal/flow/outbound"
-	"railyard/internal/flow/presence"
 )
 
-// This file exchanges the announcements of a node that shuts down (internal/flow/outbound/leaving.go and last_call.go).
+// This file exchanges the announcements of a node that shuts down (endpoint/flow/outbound/leaving.go and last_call.go).
 
 // AnnounceLeaving implements hostapi.Endpoint.
 func (h hostView) AnnounceLeaving() (outstanding bool) {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"railyard/internal/steering/railset"
+	"railyard/endpoint/railset"
 )
 
 // This file has the messages of the node and endpoint actors. They also receive the reports of rails and NICs, which package rail defines.

@@ -13,9 +13,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/steering/paths"
 	"railyard/internal/support/testenv"
 	"railyard/rail"
+	"railyard/rail/paths"
 	"railyard/rail/railtest"
 	"railyard/rma"
 	"railyard/wire"

@@ -5,8 +5,8 @@ import (
 
 	"railyard/endpoint/internal/nics"
 	"railyard/internal/base/cause"
-	"railyard/internal/steering/paths"
 	"railyard/rail"
+	"railyard/rail/paths"
 )
 
 // ErrDeviceGone is wrapped by the causes of the DeviceGone and RailEnded events when a NIC was missing for too long.

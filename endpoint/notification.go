@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
+	"railyard/endpoint/flow/outbound"
 	"railyard/endpoint/session"
 	"railyard/internal/base/cause"
-	"railyard/internal/flow/outbound"
 )
 
 // ErrWrongNode means that the PID given to rma.Notify is not at the node that the put goes to. Nothing was written.

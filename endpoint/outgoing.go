@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/internal/flow/outbound"
+	"railyard/endpoint/flow/outbound"
 )
 
 // Outgoing is a message to an actor of a peer.

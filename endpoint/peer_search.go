@@ -5,9 +5,9 @@ import (
 
 	"railyard/endpoint/internal/handshake"
 	"railyard/endpoint/internal/locate"
-	"railyard/internal/steering/paths"
-	"railyard/internal/steering/railset"
+	"railyard/endpoint/railset"
 	"railyard/rail"
+	"railyard/rail/paths"
 	"railyard/rma"
 )
 

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"sync"
 
+	"railyard/endpoint/flow/outbound"
 	"railyard/endpoint/session"
 	"railyard/internal/bridge/hostapi"
-	"railyard/internal/flow/outbound"
 )
 
 // This file decides which messages a shutdown waits for, and which losses its result reports.

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
+	"railyard/endpoint/flow/outbound"
+	"railyard/endpoint/flow/presence"
 	"railyard/internal/base/cause"
-	"railyard/internal/flow/outbound"
-	"railyard/internal/flow/presence"
 	"railyard/rma"
 	"railyard/supervision"
 	"railyard/wire"

@@ -7,8 +7,8 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/session"
-	"railyard/internal/steering/paths"
 	"railyard/rail"
+	"railyard/rail/paths"
 )
 
 // sampleLoss passes the transport's packet counters to the scheduler, and the session's limit of unsent bytes to the transport. Those are

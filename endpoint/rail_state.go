@@ -6,9 +6,9 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/endpoint/railset"
 	"railyard/endpoint/session"
-	"railyard/internal/steering/paths"
-	"railyard/internal/steering/railset"
+	"railyard/rail/paths"
 	"railyard/wire"
 )
 

@@ -7,10 +7,10 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
+	"railyard/endpoint/railset"
 	"railyard/internal/base/shutdown"
-	"railyard/internal/steering/paths"
-	"railyard/internal/steering/railset"
 	"railyard/rail"
+	"railyard/rail/paths"
 	"railyard/wire"
 )
 

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"railyard/endpoint/session"
-	"railyard/internal/bridge/feature"
 	"railyard/wire"
+	"railyard/wire/feature"
 )
 
 // recordedHandshake is the first handshake between two nodes of v0.12.0.

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"railyard/endpoint/flow/presence"
 	"railyard/endpoint/internal/dialgate"
 	"railyard/endpoint/internal/locate"
 	"railyard/internal/base/cause"
 	"railyard/internal/base/shutdown"
-	"railyard/internal/flow/presence"
 )
 
 // This file makes the attempts of a search. An attempt runs while it has waiters. A node that answers one attempt answers all, but a

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/flow/outbound"
+	"railyard/endpoint/flow/outbound"
 	"railyard/rma"
 )
 

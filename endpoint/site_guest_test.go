@@ -13,8 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/steering/paths"
 	"railyard/rail"
+	"railyard/rail/paths"
 	"railyard/rail/verbs"
 	"railyard/rma"
 )

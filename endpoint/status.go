@@ -1,7 +1,7 @@
 package endpoint
 
 import (
-	"railyard/internal/steering/railset"
+	"railyard/endpoint/railset"
 	"railyard/rail"
 )
 

@@ -7,12 +7,12 @@ import (
 	"sync"
 	"time"
 
-	"railyard/internal/flow/outbound"
+	"railyard/endpoint/flow/outbound"
 	"railyard/internal/protoactor"
 )
 
 // This file counts the goroutines that wait for a peer. An actor that does is not stuck, and its node tells those who send to it so
-// (internal/flow/outbound/blocked.go).
+// (endpoint/flow/outbound/blocked.go).
 
 // awaitedRoutes counts, for each route, the actors that wait for a connection or a next process. It is safe for concurrent use.
 type awaitedRoutes struct {

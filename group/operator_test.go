@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/admin/problems"
 	"railyard/group"
-	"railyard/internal/problems"
 	"railyard/snapshot"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"railyard/internal/steering/nic"
+	"railyard/rail/nic"
 )
 
 // resubscribeDelay is how long the devices actor waits after its source has failed.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/Mellanox/rdmamap"
 
-	"railyard/internal/steering/nic"
+	"railyard/rail/nic"
 )
 
 // sysfsNet is where the kernel describes its network interfaces.

@@ -22,7 +22,7 @@ import (
 	"go.uber.org/zap/zapcore"
 	"go.uber.org/zap/zaptest/observer"
 
-	"railyard/internal/steering/nic"
+	"railyard/rail/nic"
 )
 
 func TestNICUsability(t *testing.T) {

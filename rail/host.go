@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"railyard/internal/steering/nic"
+	"railyard/rail/nic"
 )
 
 // Host is a snapshot of this host's NICs and addresses.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"railyard/internal/steering/nic"
-	"railyard/internal/steering/paths"
+	"railyard/rail/nic"
+	"railyard/rail/paths"
 )
 
 // LocalAddress is an address of this host, with its subnet and NIC.

@@ -15,7 +15,7 @@ import (
 	"railyard/actors/actorstest"
 	"railyard/actors/internal/nodeapi"
 	"railyard/actors/membership"
-	"railyard/internal/problems"
+	"railyard/admin/problems"
 	"railyard/internal/support/bubble"
 )
 

@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/bridge/feature"
 	"railyard/rma"
 	"railyard/wire"
+	"railyard/wire/feature"
 )
 
 // BenchmarkPut measures puts from Start to completion, including both ends and the copies.

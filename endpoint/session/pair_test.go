@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/bridge/feature"
 	"railyard/rma"
 	"railyard/wire"
+	"railyard/wire/feature"
 )
 
 // seeded is a deterministic source of region tokens.

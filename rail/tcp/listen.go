@@ -7,7 +7,7 @@ import (
 	"strings"
 	"syscall"
 
-	"railyard/internal/steering/nic"
+	"railyard/rail/nic"
 )
 
 // listen opens a listening socket, which shares its port if ctx asks for that.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"syscall"
 
-	"railyard/internal/steering/nic"
+	"railyard/rail/nic"
 )
 
 // PinsToNIC reports that the node may ask this transport to bind a socket to a NIC.

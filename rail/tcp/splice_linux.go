@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"railyard/internal/base/splice"
+	"railyard/rail/splice"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"net/netip"
 	"syscall"
 
-	"railyard/internal/steering/nic"
 	"railyard/rail"
+	"railyard/rail/nic"
 )
 
 // greeting is what an acceptor sends before the handshake. No other transport begins with it.

@@ -27,7 +27,7 @@ var outcomeMutants = []mutant{
 	{"router-ignores-caller", "actors/call.go", "c.sending.Store(true)", skipped},
 	{"leaving-unannounced", "actors/shutdown_requests.go", "unconfirmed := hostapi.Of(e).AnnounceLeaving()",
 		"unconfirmed := !«on» && hostapi.Of(e).AnnounceLeaving()"},
-	{"leaving-ignored", "internal/flow/outbound/outbox.go", "if o.defers(m) {", "if !«on» && o.defers(m) {"},
+	{"leaving-ignored", "endpoint/flow/outbound/outbox.go", "if o.defers(m) {", "if !«on» && o.defers(m) {"},
 	{"leaving-confirmed-early", "endpoint/leaving.go", "e.awaitReplies(whenever(func() bool { return false }))", skipped},
 	{"leaving-unconfirmed", "endpoint/leaving.go", "e.locked(e.outbox.ConfirmLeaving)", skipped},
 }

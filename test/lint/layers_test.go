@@ -14,9 +14,9 @@ import (
 var layers = map[string][]string{
 	"base":       {},
 	"protoactor": {"internal/base/", "rma"},
-	"steering": {"internal/base/", "internal/bridge/feature", "internal/bridge/sessionapi", "wire", "supervision", "rail",
+	"steering": {"internal/base/", "wire/feature", "internal/bridge/sessionapi", "wire", "supervision", "rail",
 		"endpoint/session"},
-	"flow": {"internal/base/", "internal/bridge/feature", "internal/bridge/sessionapi", "wire", "rma", "endpoint/session"},
+	"flow": {"internal/base/", "wire/feature", "internal/bridge/sessionapi", "wire", "rma", "endpoint/session"},
 	// Each bridge imports only what it bridges; see bridged.
 	"bridge":   {"internal/base/"},
 	"problems": {"snapshot"},
@@ -27,7 +27,7 @@ var layers = map[string][]string{
 var bridged = map[string][]string{
 	"feature":    {"wire"},
 	"groupapi":   {},
-	"hostapi":    {"wire", "internal/bridge/feature", "internal/bridge/sessionapi", "internal/flow/outbound", "internal/flow/presence"},
+	"hostapi":    {"wire", "wire/feature", "internal/bridge/sessionapi", "endpoint/flow/outbound", "endpoint/flow/presence"},
 	"sessionapi": {},
 	"testnet":    {"rail/railtest"},
 	"verbsapi":   {"rail", "rma"},
@@ -35,23 +35,23 @@ var bridged = map[string][]string{
 
 // leaves are the packages that lie below the session or rail, although their group reaches higher. Each may import only what is listed.
 var leaves = map[string][]string{
-	"internal/steering/sched": {},
-	"internal/steering/paths": {"internal/base/escape"},
-	"internal/steering/nic":   {"internal/steering/paths"},
-	"internal/flow/presence":  {"wire"},
+	"endpoint/session/sched": {},
+	"rail/paths":             {"internal/base/escape"},
+	"rail/nic":               {"rail/paths"},
+	"endpoint/flow/presence": {"wire"},
 }
 
 // internalModules are the other modules that a package of internal, or any below it, may import. The nearest entry applies.
 var internalModules = map[string][]string{
 	"internal/base/loglimit":       {zap},
 	"internal/base/mem":            {xsys},
-	"internal/base/splice":         {xsys},
+	"rail/splice":                  {xsys},
 	"internal/bridge/groupapi":     {protoactor},
 	"internal/protoactor":          {protoactor, protobuf},
 	"internal/protoactor/callback": {protoactor},
 	"internal/protoactor/local":    {protoactor},
-	"internal/steering/nic":        {netlink, xsys},
-	"internal/steering/paths":      {protobuf},
+	"rail/nic":                     {netlink, xsys},
+	"rail/paths":                   {protobuf},
 	"internal/support":             {protoactor, protobuf, xsys},
 }
 
@@ -91,15 +91,15 @@ func TestLayersCatch(t *testing.T) {
 		importing("the hooks import rma", "internal/protoactor/local", "railyard/rma", ""),
 		importing("the hooks import a rail", "internal/protoactor/local", "railyard/rail", refused),
 		importing("the hooks link gRPC", "internal/protoactor/local", "railyard/internal/protoactor/remoting", refused),
-		importing("steering imports the session", "internal/steering/railset", "railyard/endpoint/session", ""),
-		importing("steering imports the endpoint", "internal/steering/railset", "railyard/endpoint", refused),
-		importing("steering imports flow control", "internal/steering/railset", "railyard/internal/flow/outbound", refused),
-		importing("the scheduler imports a rail", "internal/steering/sched", "railyard/rail", refused),
-		importing("flow control imports a rail", "internal/flow/outbound", "railyard/rail", refused),
-		importing("a bridge imports another's side", "internal/bridge/feature", "railyard/rail", refused),
-		importing("the problems import a node", "internal/problems", "railyard/actors", refused),
+		importing("steering imports the session", "endpoint/railset", "railyard/endpoint/session", ""),
+		importing("steering imports the endpoint", "endpoint/railset", "railyard/endpoint", refused),
+		importing("steering imports flow control", "endpoint/railset", "railyard/endpoint/flow/outbound", refused),
+		importing("the scheduler imports a rail", "endpoint/session/sched", "railyard/rail", refused),
+		importing("flow control imports a rail", "endpoint/flow/outbound", "railyard/rail", refused),
+		importing("a bridge imports another's side", "wire/feature", "railyard/rail", refused),
+		importing("the problems import a node", "admin/problems", "railyard/actors", refused),
 		importing("support imports a node", "internal/support/x", "railyard/actors", refused),
 		importing("the library imports support", "endpoint", "railyard/internal/support/clock", refused),
-		importing("a layer imports support", "internal/flow/outbound", "railyard/internal/support/clock", refused),
+		importing("a layer imports support", "endpoint/flow/outbound", "railyard/internal/support/clock", refused),
 	})
 }

@@ -10,8 +10,8 @@ import (
 // pure tells whether the same input must always give the same output: what the simulator replays from a seed.
 func pure(s *source) bool {
 	switch s.dir() {
-	case "wire", "rma", "endpoint/session", "internal/bridge/feature", "internal/flow/inbound", "internal/flow/outbound",
-		"internal/steering/paths", "internal/flow/presence", "internal/steering/railset", "internal/steering/sched", purest:
+	case "wire", "rma", "endpoint/session", "wire/feature", "endpoint/flow/inbound", "endpoint/flow/outbound",
+		"rail/paths", "endpoint/flow/presence", "endpoint/railset", "endpoint/session/sched", purest:
 		return true
 	case "supervision":
 		return !strings.HasPrefix(s.path, "supervision/adapter")
@@ -88,11 +88,11 @@ func noWorld(files []*source) []finding {
 			switch {
 			case (s.dir() == "endpoint/session" || s.dir() == purest) && (name == "sync" || name == "sync/atomic"):
 				found = append(found, finding{s.at(imp.Pos()), "the session has no lock: its owner calls it under one"})
-			case s.dir() == "internal/steering/railset" && (name == "sync" || name == "sync/atomic"):
+			case s.dir() == "endpoint/railset" && (name == "sync" || name == "sync/atomic"):
 				found = append(found, finding{s.at(imp.Pos()), "the rail set has no lock: one actor owns it, and others read snapshots"})
 			case s.dir() == "wire" && (name == "sync" || name == "sync/atomic"):
 				found = append(found, finding{s.at(imp.Pos()), "a codec shares nothing: it needs no " + name})
-			case s.dir() == "internal/steering/paths" && name == "net/netip": // values only
+			case s.dir() == "rail/paths" && name == "net/netip": // values only
 			case s.dir() != "supervision" && (below(name, "os") || below(name, "net") || name == "syscall" || name == "unsafe"):
 				found = append(found, finding{s.at(imp.Pos()), "pure code imports " + name})
 			}
@@ -198,7 +198,7 @@ func TestPureFilesAreThere(t *testing.T) {
 	for _, s := range pureFiles(tree(t)) {
 		seen[s.dir()]++
 	}
-	for _, dir := range []string{"wire", "rma", "endpoint/session", "internal/steering/railset", "supervision", "rail", purest} {
+	for _, dir := range []string{"wire", "rma", "endpoint/session", "endpoint/railset", "supervision", "rail", purest} {
 		if seen[dir] == 0 {
 			t.Errorf("no pure file in %s was looked at", dir)
 		}

@@ -18,7 +18,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
-	"railyard/internal/problems"
+	"railyard/admin/problems"
 	"railyard/internal/support/testenv"
 	"railyard/snapshot"
 )

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/bridge/feature"
 	"railyard/wire"
+	"railyard/wire/feature"
 )
 
 // The listening side of a handshake: what endpoint/internal/handshake/accept.go does with sockets and goroutines, step for step, with the

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"railyard/internal/steering/vitals"
+	"railyard/endpoint/railset/vitals"
 	"railyard/rail"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/steering/sched"
+	"railyard/endpoint/session/sched"
 )
 
 // steering is what an operator has asked of one end of a rail, and what the checker has seen of it.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/flow/inbound"
+	"railyard/endpoint/flow/inbound"
 )
 
 func TestRequestsDuringARestShareOnePlan(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"railyard/internal/flow/outbound"
+	"railyard/endpoint/flow/outbound"
 	"railyard/internal/protoactor"
 )
 

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"railyard/endpoint"
+	"railyard/endpoint/flow/outbound"
 	"railyard/internal/base/peerclock"
-	"railyard/internal/flow/outbound"
 	"railyard/snapshot"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sync"
 
-	"railyard/internal/base/splice"
 	"railyard/rail"
+	"railyard/rail/splice"
 	"railyard/snapshot"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/base/splice"
+	"railyard/rail/splice"
 	"railyard/rma"
 )
 

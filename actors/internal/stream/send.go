@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"railyard/endpoint"
+	"railyard/endpoint/flow/outbound"
 	"railyard/internal/bridge/hostapi"
-	"railyard/internal/flow/outbound"
 )
 
 // Frames travel as system messages. They need none of the session's credit, since each stream has a window of its own.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/endpoint/flow/outbound"
 	"railyard/internal/bridge/hostapi"
-	"railyard/internal/flow/outbound"
 )
 
 // stalledRails takes every frame, and never catches up.

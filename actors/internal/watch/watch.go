@@ -9,8 +9,8 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/endpoint"
+	"railyard/endpoint/flow/outbound"
 	"railyard/internal/bridge/hostapi"
-	"railyard/internal/flow/outbound"
 	"railyard/internal/protoactor"
 )
 

@@ -25,5 +25,5 @@
 // # Adding a field
 //
 // Declare it in package wire, set and read it in dial.go and accept.go, and add it to its frame's proof in package session. A node of the
-// last release computes the proof without it, so the addition must depend on a feature (internal/bridge/feature).
+// last release computes the proof without it, so the addition must depend on a feature (wire/feature).
 package handshake

@@ -17,9 +17,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/internal/base/shutdown"
-	"railyard/internal/bridge/feature"
 	"railyard/rma"
 	"railyard/wire"
+	"railyard/wire/feature"
 )
 
 type starter = func(address, secret string) *testNode

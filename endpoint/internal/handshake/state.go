@@ -5,8 +5,8 @@ import (
 
 	"railyard/endpoint/session"
 	"railyard/internal/base/peerclock"
-	"railyard/internal/bridge/feature"
 	"railyard/wire"
+	"railyard/wire/feature"
 )
 
 // SessionID identifies a session. The opener chooses it at random.

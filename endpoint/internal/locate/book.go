@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"railyard/internal/steering/paths"
+	"railyard/rail/paths"
 )
 
 // Book records which addresses belong to the same node. It outlives sessions, so that a peer whose main address is dead can be found

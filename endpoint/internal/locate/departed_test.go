@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/steering/paths"
+	"railyard/rail/paths"
 )
 
 func learn(b *Book, i int) (node string) {

@@ -14,8 +14,8 @@ import (
 
 	"railyard/internal/base/cause"
 	"railyard/internal/protoactor/callback"
-	"railyard/internal/steering/paths"
 	"railyard/rail"
+	"railyard/rail/paths"
 	"railyard/wire"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/steering/paths"
 	"railyard/rail"
+	"railyard/rail/paths"
 	"railyard/wire"
 )
 

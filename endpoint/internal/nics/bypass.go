@@ -3,8 +3,8 @@ package nics
 import (
 	"net/netip"
 
-	"railyard/internal/steering/nic"
-	"railyard/internal/steering/paths"
+	"railyard/rail/nic"
+	"railyard/rail/paths"
 )
 
 // bypassDeadRoutes lets new peers reach an RDMA port whose subnet the kernel routes over another NIC that has lost its carrier. They

@@ -5,9 +5,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/internal/steering/nic"
-	"railyard/internal/steering/paths"
 	"railyard/rail"
+	"railyard/rail/nic"
+	"railyard/rail/paths"
 )
 
 // pinnedListener is a device's second listener, which is bound to its NIC so that replies leave by that NIC whatever the routing table

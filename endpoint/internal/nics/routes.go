@@ -8,9 +8,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/internal/steering/nic"
-	"railyard/internal/steering/paths"
 	"railyard/rail"
+	"railyard/rail/nic"
+	"railyard/rail/paths"
 )
 
 // RouteSettle is how long route changes are collected before Config.Changed is called, since every endpoint then repeats its lookups.

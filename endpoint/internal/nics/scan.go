@@ -9,8 +9,8 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/internal/steering/paths"
 	"railyard/rail"
+	"railyard/rail/paths"
 )
 
 const (

@@ -4,9 +4,9 @@ import (
 	"net/netip"
 	"slices"
 
-	"railyard/internal/steering/nic"
-	"railyard/internal/steering/paths"
 	"railyard/rail"
+	"railyard/rail/nic"
+	"railyard/rail/paths"
 )
 
 // This file decides which addresses of a host the node listens at, and which NICs may carry each. It does no I/O.

@@ -9,9 +9,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/internal/steering/nic"
-	"railyard/internal/steering/paths"
 	"railyard/rail"
+	"railyard/rail/nic"
+	"railyard/rail/paths"
 	"railyard/wire"
 )
 

@@ -15,8 +15,8 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/internal/errs"
-	"railyard/internal/steering/paths"
 	"railyard/rail"
+	"railyard/rail/paths"
 	"railyard/wire"
 )
 

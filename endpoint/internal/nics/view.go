@@ -6,9 +6,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/internal/steering/nic"
-	"railyard/internal/steering/paths"
 	"railyard/rail"
+	"railyard/rail/nic"
+	"railyard/rail/paths"
 )
 
 // maxAlternatives bounds the carriers of one address that are asked for a route which the kernel does not prefer.

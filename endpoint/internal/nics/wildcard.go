@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"railyard/internal/steering/nic"
-	"railyard/internal/steering/paths"
 	"railyard/rail"
+	"railyard/rail/nic"
+	"railyard/rail/paths"
 )
 
 // maxAdopted bounds the addresses that become devices because peers connect to them.

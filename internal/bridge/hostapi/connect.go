@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"railyard/internal/flow/presence"
+	"railyard/endpoint/flow/presence"
 	"railyard/wire"
 )
 

@@ -3,8 +3,8 @@ package hostapi
 import (
 	"time"
 
+	"railyard/endpoint/flow/outbound"
 	"railyard/internal/base/mem"
-	"railyard/internal/flow/outbound"
 	"railyard/wire"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/vishvananda/netns"
 
-	"railyard/internal/steering/nic"
+	"railyard/rail/nic"
 	"railyard/test/lab"
 )
 

@@ -9,11 +9,11 @@ func mutants() []mutation.Mutant {
 	}
 	return []mutation.Mutant{
 		mutant("reuse-after-send", "a byte is overwritten once the socket has taken it, as would be safe after writev", mutation.Edit{
-			File: "internal/base/splice/send_linux.go", Old: "usage.Sent.Add(uint64(sent))",
+			File: "rail/splice/send_linux.go", Old: "usage.Sent.Add(uint64(sent))",
 			New: "«old»\nif «on» && sent > 0 { b[sent-1]++ }",
 		}),
 		mutant("reuse-after-failure", "the pages of failed puts are reused without being unmapped", mutation.Edit{
-			File: "internal/base/splice/arena_linux.go", Old: "unix.Madvise(memory, unix.MADV_DONTNEED) != nil",
+			File: "rail/splice/arena_linux.go", Old: "unix.Madvise(memory, unix.MADV_DONTNEED) != nil",
 			New: "!(«on») && «old»",
 		}),
 		mutant("verify-recalled", "the checksum of a recalled chunk is verified", mutation.Edit{

@@ -47,7 +47,7 @@ var mutants = []mutant{
 		"endpoint/route.go", "var msg outbound.Message\n\tm.convert(&msg)\n\t_, msg.NeedsSession",
 		"if «on» { defer time.Sleep(10 * time.Second) }; «old»"},
 	{"jobs-outlive-their-worker", "dispatcher/restarted/runs-on", "strays",
-		"internal/flow/outbound/returns.go", "func Carriable(target string) bool {", "«old» if «on» { return true };"},
+		"endpoint/flow/outbound/returns.go", "func Carriable(target string) bool {", "«old» if «on» { return true };"},
 	{"payloads-are-kept", "archive/stopped/runs-on", "hoards",
 		"endpoint/route.go", "caughtUp, err := e.trySend(m)",
 		"if «on» { kept := append([]byte(nil), m.Payload...); time.AfterFunc(time.Hour, func() { clear(kept) }) }; «old»"},

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"railyard/endpoint/railset"
+	"railyard/endpoint/railset/vitals"
 	"railyard/endpoint/session"
-	"railyard/internal/steering/railset"
-	"railyard/internal/steering/vitals"
 	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"

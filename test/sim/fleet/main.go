@@ -1,5 +1,5 @@
 // Command fleet simulates three to five nodes that join, leave, restart, lose NICs and drain them. Every pair of nodes runs the product's
-// rail sets (internal/steering/railset), sessions and failure detectors on a virtual clock, so path reports, rail lists and drain
+// rail sets (endpoint/railset), sessions and failure detectors on a virtual clock, so path reports, rail lists and drain
 // confirmations travel as real frames over links that delay, stall and reset. A seed determines the whole run.
 //
 //	go run ./test/sim/fleet --seeds 200

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"time"
 
-	"railyard/internal/steering/paths"
+	"railyard/rail/paths"
 )
 
 // nic is a node's interface in one subnet.

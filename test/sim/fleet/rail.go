@@ -3,8 +3,8 @@ package main
 import (
 	"time"
 
+	"railyard/endpoint/railset"
 	"railyard/endpoint/session"
-	"railyard/internal/steering/railset"
 	"railyard/rail"
 	"railyard/supervision"
 	"railyard/wire"

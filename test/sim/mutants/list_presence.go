@@ -2,10 +2,10 @@ package main
 
 import "strings"
 
-// presenceMutant changes one text of a file in internal/flow/presence.
+// presenceMutant changes one text of a file in endpoint/flow/presence.
 func presenceMutant(name, file, old, changed string) mutant {
 	return mutant{name: "presence-" + name, rule: "presence", bug: strings.ReplaceAll(name, "-", " "), simulator: "./test/model",
-		args: []string{"presence"}, edits: []edit{{"internal/flow/presence/" + file + ".go", old, changed}}}
+		args: []string{"presence"}, edits: []edit{{"endpoint/flow/presence/" + file + ".go", old, changed}}}
 }
 
 // withoutCondition makes a condition false, and withoutStatement skips a statement.
@@ -22,7 +22,7 @@ func withoutTerm(name, file, before, term string) mutant {
 	return presenceMutant(name, file, before+term, before+"map[bool]time.Duration{false: "+term+"}[«on»]")
 }
 
-// presenceMutants remove each rule of internal/flow/presence.
+// presenceMutants remove each rule of endpoint/flow/presence.
 var presenceMutants = []mutant{
 	withoutCondition("watch-outlives-goodbye", "deadline", "k == Watch && p.State == Left"),
 	withoutCondition("watch-ignores-end-on-refusal", "deadline", "k == Watch && refusing && l.EndOnRefusal"),

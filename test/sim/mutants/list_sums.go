@@ -1,6 +1,6 @@
 package main
 
-const checksumOfferFile = "internal/bridge/feature/checksums.go"
+const checksumOfferFile = "wire/feature/checksums.go"
 
 // sumMutants break the checksums of frames.
 var sumMutants = []mutant{

@@ -3,20 +3,20 @@ package main
 const (
 	trafficSimulator = "./test/sim/traffic"
 
-	outboundAdmission    = "internal/flow/outbound/admission.go"
-	outboundCredit       = "internal/flow/outbound/credit.go"
-	outboundChain        = "internal/flow/outbound/chain.go"
-	outboundKeep         = "internal/flow/outbound/keep.go"
-	outboundLobby        = "internal/flow/outbound/lobby.go"
-	outboundMessage      = "internal/flow/outbound/message.go"
-	outboundNotification = "internal/flow/outbound/notification.go"
-	outboundOrder        = "internal/flow/outbound/order.go"
-	outboundOutbox       = "internal/flow/outbound/outbox.go"
-	outboundWindow       = "internal/flow/outbound/window.go"
-	inboundBudget        = "internal/flow/inbound/budget.go"
-	inboundPause         = "internal/flow/inbound/pause.go"
-	inboundShares        = "internal/flow/inbound/shares.go"
-	outboundWaiter       = "internal/flow/outbound/waiter.go"
+	outboundAdmission    = "endpoint/flow/outbound/admission.go"
+	outboundCredit       = "endpoint/flow/outbound/credit.go"
+	outboundChain        = "endpoint/flow/outbound/chain.go"
+	outboundKeep         = "endpoint/flow/outbound/keep.go"
+	outboundLobby        = "endpoint/flow/outbound/lobby.go"
+	outboundMessage      = "endpoint/flow/outbound/message.go"
+	outboundNotification = "endpoint/flow/outbound/notification.go"
+	outboundOrder        = "endpoint/flow/outbound/order.go"
+	outboundOutbox       = "endpoint/flow/outbound/outbox.go"
+	outboundWindow       = "endpoint/flow/outbound/window.go"
+	inboundBudget        = "endpoint/flow/inbound/budget.go"
+	inboundPause         = "endpoint/flow/inbound/pause.go"
+	inboundShares        = "endpoint/flow/inbound/shares.go"
+	outboundWaiter       = "endpoint/flow/outbound/waiter.go"
 )
 
 func trafficMutant(name, profile, rule, bug string, edits ...edit) mutant {
@@ -94,7 +94,7 @@ var trafficMutants = []mutant{
 	}
 «old»`}),
 	trafficMutant("blocked-relay-is-stuck", "patience", "patience", "messages to an actor that only waits for credit are dropped",
-		edit{"internal/flow/outbound/blocked.go", `return q.entries.Len() > q.accepted`, `«old» && !«on»`}),
+		edit{"endpoint/flow/outbound/blocked.go", `return q.entries.Len() > q.accepted`, `«old» && !«on»`}),
 	trafficMutant("window-size-ignored", "claims", "memory", "senders use the maximum window, whatever the budget allows",
 		edit{outboundAdmission, `	case used+cost > limit`, `«old» && !«on»`}),
 	trafficMutant("departed-forgotten", "churn", "memory", "messages leave the budget when their session ends",

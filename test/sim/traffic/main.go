@@ -1,5 +1,5 @@
 // Traffic simulates actor messages among three to five nodes, on the production lobby, outbox, memory budget and session
-// (internal/flow/outbound, internal/flow/inbound and endpoint/session). Time is virtual, and a seed reproduces a run.
+// (endpoint/flow/outbound, endpoint/flow/inbound and endpoint/session). Time is virtual, and a seed reproduces a run.
 //
 //	go run ./test/sim/traffic --seeds 1000
 //	go run ./test/sim/traffic --from 17 --seeds 1 --trace

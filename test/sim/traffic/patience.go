@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"railyard/internal/flow/outbound"
+	"railyard/endpoint/flow/outbound"
 )
 
 // stuckAfter is how long an actor may process nothing before a send without a deadline fails.

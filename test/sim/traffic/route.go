@@ -3,7 +3,7 @@ package main
 import (
 	"time"
 
-	"railyard/internal/flow/outbound"
+	"railyard/endpoint/flow/outbound"
 )
 
 // silentAddress drops packets, so an attempt to reach it outlasts the lobby's grace period. All other attempts end well within that.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"railyard/endpoint/flow/outbound"
 	"railyard/endpoint/session"
-	"railyard/internal/flow/outbound"
 	"railyard/rma"
 )
 

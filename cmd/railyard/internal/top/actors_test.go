@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/problems"
+	"railyard/admin/problems"
 	"railyard/snapshot"
 )
 

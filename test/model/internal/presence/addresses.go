@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"railyard/internal/flow/presence"
+	"railyard/endpoint/flow/presence"
 )
 
 // book is a node for which messages wait at the address "wanted", and whose peer "node" has advertised "second".

@@ -1,4 +1,4 @@
-// Package presence checks internal/flow/presence, which decides how long a node waits for a peer. Unlike the other models, it runs the
+// Package presence checks endpoint/flow/presence, which decides how long a node waits for a peer. Unlike the other models, it runs the
 // product's code.
 //
 // It checks the rows of the manual's tables, and then every sequence of events and pauses up to a length. After each event it asks for

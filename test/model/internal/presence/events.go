@@ -3,7 +3,7 @@ package presence
 import (
 	"time"
 
-	"railyard/internal/flow/presence"
+	"railyard/endpoint/flow/presence"
 	"railyard/wire"
 )
 

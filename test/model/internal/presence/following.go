@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"railyard/internal/flow/presence"
+	"railyard/endpoint/flow/presence"
 )
 
 // holdUp has a peer's session expire while a sender waits for it. It returns the result of HeldUp.

@@ -3,7 +3,7 @@ package presence
 import (
 	"time"
 
-	"railyard/internal/flow/presence"
+	"railyard/endpoint/flow/presence"
 )
 
 // history is what the contract needs to know of a run. Its times are on a stopwatch that runs only while the node looks for the peer.

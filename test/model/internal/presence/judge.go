@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"railyard/internal/flow/presence"
+	"railyard/endpoint/flow/presence"
 	"railyard/wire"
 )
 
