@@ -108,7 +108,7 @@ linters:
           - lll
           - bodyclose
       # A mutant's line is its table.
-      - path: test/sim/mutants/list_
+      - path: test/mutants/list_
         linters:
           - lll
       - path: _test\.go

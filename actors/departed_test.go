@@ -15,7 +15,7 @@ import (
 	"railyard/rail"
 )
 
-// Neither the node nor a PID that the application keeps holds on to a peer that has left. test/chaos also kills peers.
+// Neither the node nor a PID that the application keeps holds on to a peer that has left. test/lab/chaos also kills peers.
 func TestDepartedPeersAreCollected(t *testing.T) {
 	const peers = 5
 	server, senders := node(t), make(chan *actor.PID, peers)

@@ -11,7 +11,7 @@ import (
 )
 
 // A document is a message that is slow to decode, so it spends time between the wire and the mailbox. Whatever orders, counts, waits for
-// or ends messages has to allow for that, and needs an entry here. The table of programs in test/releases checks most entries again.
+// or ends messages has to allow for that, and needs an entry here. The table of programs in test/nodes/releases checks most entries again.
 //
 // With a document that has arrived, and is not decoded:
 //
@@ -41,7 +41,7 @@ import (
 //   - the sender's Shutdown: waits for its decode ack, or reports it with an unknown outcome (TestShutdownWaitsForALongQueueOfDocuments,
 //     TestShutdownKeepsItsDeadlineWhileItReportsDocuments).
 //   - any other end of the session: the receiver frees it, and the sender reports it with an unknown outcome
-//     (TestEndedEndpointKeepsNoDocuments, TestDocuments in test/actorprop).
+//     (TestEndedEndpointKeepsNoDocuments, TestDocuments in test/nodes/actorprop).
 
 func TestFenceWaitsForADocumentToAnyActor(t *testing.T) {
 	withDocuments(t, 2, func(t *testing.T, s *documentSite) {

@@ -17,7 +17,7 @@ import (
 	"railyard/internal/support/testenv"
 )
 
-// This file: numbers larger than a few. As large as in the field they are in test/chaos, which measures besides.
+// This file: numbers larger than a few. As large as in the field they are in test/lab/chaos, which measures besides.
 
 // 10 000 watches of one peer: its death is told 10 000 times, each once, and all within 2 s.
 func TestThousandsOfWatches(t *testing.T) {

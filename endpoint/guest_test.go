@@ -18,7 +18,7 @@ import (
 	"railyard/rma"
 )
 
-// In the virtual machine that test/rdma boots, the tests run over verbs, with rail N between rxeN and rxeNb. All tests share and cut
+// In the virtual machine that test/lab/rdma boots, the tests run over verbs, with rail N between rxeN and rxeNb. All tests share and cut
 // these rails, so they run one at a time.
 func init() {
 	together, breath, scale = "1", 5*time.Millisecond, 4
@@ -33,7 +33,7 @@ func init() {
 	}
 }
 
-// guestCable is the link between the two NICs of a rail in the virtual machine. It injects the same faults as test/rdma/guest-rails, but
+// guestCable is the link between the two NICs of a rail in the virtual machine. It injects the same faults as test/lab/rdma/guest-rails, but
 // by netlink, because starting a program would take longer than a failover.
 type guestCable struct {
 	t    testing.TB

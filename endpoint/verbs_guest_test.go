@@ -139,7 +139,7 @@ func captureRoCE(t *testing.T, name string) func() map[string]int {
 	}
 }
 
-// secondAddress gives the near end of rail 0 another address, routed as test/rdma/guest-rails routes the first.
+// secondAddress gives the near end of rail 0 another address, routed as test/lab/rdma/guest-rails routes the first.
 func secondAddress(t *testing.T) string {
 	const commands = `addr VERB 10.77.0.3/24 dev rail0a noprefixroute
 rule VERB pref 20 from 10.77.0.3 to 10.77.0.2 lookup 100

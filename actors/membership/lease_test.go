@@ -13,7 +13,7 @@ import (
 	"railyard/actors/internal/nodeapi"
 )
 
-// These tests cover the rules that need a pause, or a coincidence which test/sim/cluster rarely finds.
+// These tests cover the rules that need a pause, or a coincidence which test/nodes/cluster rarely finds.
 
 func testRoster(address, process string) *roster {
 	cfg := &Config{Quorum: 2, Timeout: defaultTimeout}

@@ -159,7 +159,7 @@ func TestPipesAreBoundedAndClosed(t *testing.T) {
 	require.Equal(t, before, descriptors())
 }
 
-// Only a kernel that keeps empty page tables can fail this, such as that of test/rdma.
+// Only a kernel that keeps empty page tables can fail this, such as that of test/lab/rdma.
 func TestHugePagesReturnAfterAShortage(t *testing.T) {
 	withPool(t, func(t *testing.T, p *Pool) {
 		p.Discard(filled(t, p, 0))

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// These tests run in the guest that test/rdma boots, where rxe0 and rxe0b are the two ends of one wire. An emulated processor is
+// These tests run in the guest that test/lab/rdma boots, where rxe0 and rxe0b are the two ends of one wire. An emulated processor is
 // slow, so nothing is asserted about time but that things end.
 
 // patience bounds every wait; only a failure meets it.

@@ -3,7 +3,7 @@
 package verbs
 
 // The parts of libibverbs' public structures that are used here. Its headers lay them out alike on amd64 and arm64. A test
-// compares them with testdata/layout.txt, and test/rdma/layouts compares that with the headers.
+// compares them with testdata/layout.txt, and test/lab/rdma/layouts compares that with the headers.
 
 // Offsets into structures that the library owns.
 const (

@@ -60,7 +60,7 @@ func references(page *source) (list []string) {
 		case sourcePath.MatchString(word), testName.MatchString(word):
 			list = append(list, word)
 		case scriptName.MatchString(word):
-			list = append(list, "test/script/testdata/"+word)
+			list = append(list, "test/sim/script/testdata/"+word)
 		}
 	}
 	for _, m := range goCommand.FindAllStringSubmatch(string(page.text), -1) {

@@ -18,7 +18,7 @@ func deadPatterns(files []*source) (found []finding) {
 			tests = append(tests, string(m[1]))
 		}
 	}
-	for _, s := range only(files, func(s *source) bool { return s.file == nil && s.in(".ci", "test/rdma") }) {
+	for _, s := range only(files, func(s *source) bool { return s.file == nil && s.in(".ci", "test/lab/rdma") }) {
 		for _, m := range testPattern.FindAllStringSubmatch(string(s.text), -1) {
 			for alternative := range strings.SplitSeq(m[2], "|") {
 				pattern := "^" + m[1] + alternative + m[3]

@@ -23,7 +23,7 @@ func Seed(t testing.TB) uint64 {
 	return seed
 }
 
-// SkipIfEmulated skips a test that cannot run under test/arm64/emulate.
+// SkipIfEmulated skips a test that cannot run under test/lab/arm64/emulate.
 func SkipIfEmulated(t testing.TB, reason string) {
 	t.Helper()
 	if os.Getenv("RAILYARD_EMULATED") != "" {

@@ -11,7 +11,7 @@ import (
 const stuckAfter = 30 * time.Second
 
 // populatePatience has each node flood an actor of its own with plain sends that have no deadline. The actor is stuck, or takes up to 25 s
-// for a message. These sessions have no heartbeats, so test/releases covers outages.
+// for a message. These sessions have no heartbeats, so test/nodes/releases covers outages.
 //
 // If there are enough nodes, the first floods a relay at the second instead, which sends many messages for each that it gets.
 func populatePatience(n *node) {

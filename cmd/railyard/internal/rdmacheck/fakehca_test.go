@@ -30,7 +30,7 @@ func (o *idleOwner) open(open openRequest) (queueInfo, error) {
 
 func (o *idleOwner) close() error { return o.closeQueue() }
 
-// test/fakehca/run starts this test. The settings are those of its libibverbs/fake.h, for the target's device.
+// test/lab/fakehca/run starts this test. The settings are those of its libibverbs/fake.h, for the target's device.
 func TestOnTheStandIn(t *testing.T) {
 	lib, err := purego.Dlopen("libibverbs.so.1", purego.RTLD_NOW)
 	require.NoError(t, err)

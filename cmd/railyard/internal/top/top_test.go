@@ -73,7 +73,7 @@ func twoLooks() (before, after *snapshot.Node) {
 	return look(10), look(11)
 }
 
-// The looks are also what test/terminal serves, as JSON.
+// The looks are also what test/outside/terminal serves, as JSON.
 func TestTheLooksAreWritten(t *testing.T) {
 	before, after := twoLooks()
 	for name, look := range map[string]*snapshot.Node{"before.json": before, "after.json": after} {

@@ -1,4 +1,0 @@
-// Package etcd tests protoactor's cluster over rails, with a real etcd from PATH as its provider.
-//
-//	go test -C test/etcd -v .
-package etcd

@@ -1,0 +1,22 @@
+package main
+
+func groupMutant(name, bug, file, old, changed string) mutant {
+	return mutant{name: name, rule: "groups", bug: bug, simulator: "./test/nodes/groups", edits: []edit{{"group/" + file, old, changed}}}
+}
+
+var groupMutants = []mutant{
+	groupMutant("group-relay-serves-early", "a relay offers a piece that it has yet to receive", "host.go",
+		"c.Respond(progress.encode(err))", "if «on» { progress.Have += minPiece }; «old»"),
+	groupMutant("group-version-handed-early", "a member gets a version whose last piece is still on the way", "host.go",
+		"o.replica.await(ctx, o.replica.size)", "o.replica.await(ctx, o.replica.size-map[bool]int{true: 2 * minPiece}[«on»])"),
+	groupMutant("group-old-version-kept", "a member's earlier version is never released", "host.go",
+		"h.held.drop(c, nil)", "if !«on» { «old» }"),
+	groupMutant("group-failed-for-good", "a Failed member is not tried again after a pause", "supervise.go",
+		"time.AfterFunc(pause, cancel)", "time.AfterFunc(map[bool]time.Duration{true: time.Hour}[«on»]+pause, cancel)"),
+	groupMutant("group-offered-once", "a member without room is not offered the version again", "broadcast.go",
+		"await(in.ctx, retry, p.ctx.Done())", "if «on» { retry = nil }; «old»"),
+	groupMutant("group-entry-resolved-once", "a finder's entry stays with the first node that it led to", "finder.go",
+		"r = g.relist(r, node)", "if r == nil || !«on» { «old» }"),
+	groupMutant("group-live-before-started", "a member is live while it handles Started", "host.go",
+		"h.joining != nil && h.joined", "h.joining != nil && (h.joined || «on»)"),
+}

@@ -1,0 +1,68 @@
+// Command groups runs package group on real nodes in virtual time.
+//
+//	go run ./test/nodes/groups --seeds 2000      random calls and broadcasts under cuts, kills, restarts, partitions and cancels
+//	go run ./test/nodes/groups --speed .         the broadcasts whose names match, against one get; 100 members take 7 GB
+//
+// A seed fixes the faults and the calls, but not the order in which goroutines run. If a check fails, it therefore prints the
+// whole trace of that run, and exits with 1.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"regexp"
+	"runtime/debug"
+	"sync"
+	"testing"
+	"time"
+)
+
+func main() {
+	from := flag.Uint64("from", 1, "the first seed")
+	seeds := flag.Uint64("seeds", 100, "how many seeds to run")
+	speed := flag.String("speed", "", "run no seeds, but the speed checks that match this regular expression")
+	size := flag.Int("size", 64<<20, "the bytes of a speed check's broadcast")
+	roundTrip := flag.Duration("rtt", labRoundTrip, "the round trip of a speed check's links")
+	testing.Init()
+	flag.Parse()
+	pattern, err := regexp.Compile(*speed)
+	if err != nil || flag.NArg() > 0 || *size < 1 {
+		log.Fatal("groups: invalid arguments; see --help")
+	}
+	run := func(t *testing.T) {
+		debug.SetGCPercent(600) // a seed keeps little, but allocates 60 MB
+		for seed := *from; seed < *from+*seeds; seed++ {
+			runSeed(t, seed, func(problem, trace string) {
+				fmt.Printf("%sseed %d: %s\n", trace, seed, problem)
+				os.Exit(1)
+			})
+		}
+		fmt.Printf("%d seeds passed: %s\n", *seeds, coverage.String())
+	}
+	if *speed != "" {
+		run = func(t *testing.T) {
+			report := func(name string, ok bool, text string) {
+				if fmt.Printf("%-4s %-36s %s\n", map[bool]string{true: "ok", false: "MISS"}[ok], name, text); !ok {
+					t.Fail()
+				}
+			}
+			l := links{*size, labRate, *roundTrip}
+			oneGet := sync.OnceValue(func() time.Duration { return l.oneGet(t) })
+			for _, c := range speedChecks {
+				if pattern.MatchString(c.name) {
+					ratio := float64(l.broadcast(t, c, oneGet(), 1, 0)[0]) / float64(oneGet())
+					report(c.name, ratio <= c.floor, fmt.Sprintf("%.2f times %v (floor %.1f)", ratio, oneGet(), c.floor))
+				}
+			}
+			for _, s := range seriesChecks(*roundTrip) {
+				if pattern.MatchString(s.name) {
+					ratios, one, ok := s.run(t)
+					report(s.name, ok, fmt.Sprintf("%.2f times %v (floors %v)", ratios, one, s.floors))
+				}
+			}
+		}
+	}
+	testing.Main(func(string, string) (bool, error) { return true, nil }, []testing.InternalTest{{Name: "groups", F: run}}, nil, nil)
+}
