@@ -6,7 +6,6 @@ import (
 
 	"railyard/endpoint/flow/outbound"
 	"railyard/endpoint/flow/presence"
-	"railyard/internal/bridge/sessionapi"
 )
 
 // This file exchanges the announcements of a node that shuts down (endpoint/flow/outbound/leaving.go and last_call.go).
@@ -60,7 +59,7 @@ func (e *Endpoint) receiveLeaving(payload []byte) {
 
 // reportFinished answers the peer's last call once this node's transfers have ended.
 func (e *Endpoint) reportFinished() {
-	_ = e.waitUntil(e.m.ctx, whenever(func() bool { return !sessionapi.Of(e.s).Finishing() })) // the node ends after its sessions
+	_ = e.waitUntil(e.m.ctx, whenever(func() bool { return !e.s.Finishing() })) // the node ends after its sessions
 	e.locked(e.outbox.ReportFinished)
 }
 

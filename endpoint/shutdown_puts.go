@@ -2,7 +2,6 @@ package endpoint
 
 import (
 	"railyard/internal/base/shutdown"
-	"railyard/internal/bridge/sessionapi"
 )
 
 // RefuseLatePuts implements hostapi.Manager.
@@ -16,7 +15,7 @@ func (v managerView) RefuseLatePuts() (delivering bool) {
 // refuseLatePuts has the session refuse the puts that the application cannot use in the present phase. It reports whether an earlier
 // notification has yet to reach the host. Called with the lock held.
 func (e *Endpoint) refuseLatePuts() (delivering bool) {
-	switch s, phase := sessionapi.Of(e.s), e.m.phase; {
+	switch s, phase := e.s, e.m.phase; {
 	case phase.Reached(shutdown.Flushing):
 		s.RefusePuts()
 	case phase.Reached(shutdown.StoppingActors): // only a governor enters that phase

@@ -8,8 +8,8 @@ import (
 	"os"
 	"time"
 
+	"railyard/endpoint/session"
 	"railyard/internal/base/cause"
-	"railyard/internal/bridge/sessionapi"
 	"railyard/rail"
 	"railyard/rma"
 )
@@ -26,7 +26,7 @@ var (
 func (e *Endpoint) whyUnfinished(o *operation) error {
 	why := errUnfinished
 	e.inspect(func() {
-		if o.s != nil && sessionapi.Of(e.s).AwaitsDecoding(o.s) {
+		if o.s != nil && e.s.AwaitsDecoding(o.s) {
 			why = errBehindDocuments
 		}
 	})
@@ -73,8 +73,8 @@ func (h hostView) Explain(end, otherwise error) error {
 }
 
 // Locate implements hostapi.Endpoint.
-func (h hostView) Locate(target, sender, id string) (stage sessionapi.Stage) {
-	h.e.inspect(func() { stage = sessionapi.Of(h.e.s).Locate(target, sender, id) })
+func (h hostView) Locate(target, sender, id string) (stage session.Stage) {
+	h.e.inspect(func() { stage = h.e.s.Locate(target, sender, id) })
 	return stage
 }
 

@@ -5,7 +5,6 @@ import (
 
 	"railyard/endpoint/session"
 	"railyard/endpoint/session/sched"
-	"railyard/internal/bridge/sessionapi"
 	"railyard/wire"
 	"railyard/wire/feature"
 )
@@ -61,7 +60,7 @@ func (r *Rail) stateOf(now time.Duration, sess *session.Session) laneState {
 	st.vacant = st.use >= session.Draining && !st.carries && l.Idle()
 	if g := l.Current(); g != nil {
 		st.generation, st.connected, st.suspect = g.ID, !g.Fenced(), g.Suspect()
-		st.unproven = r.policy.RDMA && !sessionapi.Of(sess).Answered(g)
+		st.unproven = r.policy.RDMA && !g.PingAnswered()
 	}
 	return st
 }

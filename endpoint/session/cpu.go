@@ -2,8 +2,6 @@ package session
 
 import (
 	"time"
-
-	"railyard/internal/bridge/sessionapi"
 )
 
 const (
@@ -16,22 +14,47 @@ const (
 	cpuSamplesAveraged = 4
 )
 
+// Counter is a sum that several sessions may share, such as an *atomic.Int64.
+type Counter interface {
+	Add(delta int64) (sum int64)
+	Load() int64
+}
+
+// ownCounter is the Counter of a session that shares none.
+type ownCounter int64
+
+func (c *ownCounter) Add(delta int64) int64 {
+	*c += ownCounter(delta)
+	return int64(*c)
+}
+
+func (c *ownCounter) Load() int64 { return int64(*c) }
+
 // cpuMeter tells whether the CPU or the links limit large operations. It compares the time that the node spends in writes with the time
 // for which the session has large chunks in flight. A write to a link that is the limit returns long before its bytes are delivered.
 type cpuMeter struct {
-	node *sessionapi.CPU
-	load float64 // the part of the processors' time that writes have recently taken
+	processors int
+	total      Counter // the nanoseconds of all the node's writes
+	load       float64 // the part of the processors' time that writes have recently taken
 
-	// The sample being collected. since and writingThen are the time and node.Writing when it was last extended.
+	// The sample being collected. since and writingThen are the time and nodeWriting when it was last extended.
 	running            bool // large chunks are in flight
 	since, writingThen time.Duration
 	busy, writing      time.Duration
 }
 
-// UseCPU implements sessionapi.Session.
-func (v libraryView) UseCPU(node *sessionapi.CPU) { v.s.cpu.use(node) }
+// UseCPU makes the session add the nanoseconds that it spends in writes of bulk data to writing, which the node's other sessions share.
+// processors is how many goroutines the process can run at once. It precedes the first lane.
+func (s *Session) UseCPU(processors int, writing Counter) { s.cpu.use(processors, writing) }
 
-func (m *cpuMeter) use(node *sessionapi.CPU) { *m = cpuMeter{node: node} }
+func (m *cpuMeter) use(processors int, total Counter) {
+	*m = cpuMeter{processors: processors, total: total}
+}
+
+// nodeWriting returns the duration of all the node's writes so far, per processor.
+func (m *cpuMeter) nodeWriting() time.Duration {
+	return time.Duration(m.total.Load() / int64(m.processors))
+}
 
 // limits reports whether the CPU is the limit.
 func (m *cpuMeter) limits() bool { return m.load*cpuWritePart > 1 }
@@ -41,9 +64,9 @@ func (m *cpuMeter) wrote(began, now time.Duration) {
 	if !m.running {
 		m.running = true
 		m.since = began
-		m.writingThen = m.node.Writing()
+		m.writingThen = m.nodeWriting()
 	}
-	m.node.AddWrite(now - began)
+	m.total.Add(int64(now - began))
 }
 
 // acked records an Ack of large chunks. more says that others are still in flight, on any lane.
@@ -51,7 +74,7 @@ func (m *cpuMeter) acked(now time.Duration, more bool) {
 	if !m.running {
 		return
 	}
-	writing := m.node.Writing()
+	writing := m.nodeWriting()
 	m.busy += now - m.since
 	m.writing += writing - m.writingThen
 	m.running, m.since, m.writingThen = more, now, writing

@@ -157,7 +157,7 @@ func (g *Generation) enqueue(o *Op) {
 	switch joins := g.queue.addOp(o); {
 	case !o.large() && (o.Notify == nil || !o.Notify.Stream):
 		g.s.activity.noteSmall(g.s.now, nil)
-	case o.saturated:
+	case o.Saturated:
 	case joins && float64(o.size()) < g.lane.window(): // it would spend more time behind a full window than on its own bytes
 		g.s.activity.noteContended(g.s.now)
 	}

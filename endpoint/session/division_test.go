@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/bridge/sessionapi"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -23,10 +22,10 @@ type divider struct {
 	writeRate, linkRate float64
 }
 
-func newDivider(t *testing.T, lanes int, cpu *sessionapi.CPU, writeRate, linkRate float64) *divider {
+func newDivider(t *testing.T, lanes, processors int, writeRate, linkRate float64) *divider {
 	s, err := New(Config{Opener: true}, newTable())
 	require.NoError(t, err)
-	sessionapi.Of(s).UseCPU(cpu)
+	s.UseCPU(processors, new(ownCounter))
 	d := &divider{t: t, s: s, now: time.Second, writeRate: writeRate, linkRate: linkRate}
 	for id := range lanes {
 		d.lanes = append(d.lanes, s.Lane(wire.RailID(id)).Attach(d.now, 3, nil))
@@ -104,13 +103,13 @@ func TestALonePutIsDividedUnlessTheCPUIsTheLimit(t *testing.T) {
 		"loopback on two processors":        {2, 1.5 * link, 1},
 		"NICs of a server with 32 of those": {32, 3 * link, 8},
 	} {
-		assert.Equal(t, c.lanes, newDivider(t, 8, sessionapi.NewCPU(c.processors), c.writeRate, link).lanesUsed(400), name)
+		assert.Equal(t, c.lanes, newDivider(t, 8, c.processors, c.writeRate, link).lanesUsed(400), name)
 	}
 }
 
 func TestDivisionResumesWhenTheCPUIsFree(t *testing.T) {
 	const link = 25e9 / 8
-	d := newDivider(t, 8, sessionapi.NewCPU(2), 1.5*link, link)
+	d := newDivider(t, 8, 2, 1.5*link, link)
 	require.Equal(t, 1, d.lanesUsed(400))
 	d.writeRate = 100 * link
 	assert.Equal(t, 8, d.lanesUsed(200))
@@ -118,7 +117,7 @@ func TestDivisionResumesWhenTheCPUIsFree(t *testing.T) {
 
 // A part of a slow lane takes milliseconds, beside which its system calls do not count.
 func TestSlowLanesAreAllUsedOnABusyNode(t *testing.T) {
-	d := newDivider(t, 8, sessionapi.NewCPU(2), 1e15, 100e6/8)
+	d := newDivider(t, 8, 2, 1e15, 100e6/8)
 	d.lanesUsed(50)
 	d.s.cpu.load = 1
 	assert.Equal(t, 8, d.lanesUsed(1))
@@ -133,7 +132,7 @@ func TestChunksFollowTheShareAndGrowBesideOtherOperations(t *testing.T) {
 		{4 * MiB, 1, 1, []int{2 * MiB}}, {MiB, 8, 1, []int{128 * KiB}}, {256 * KiB, 8, 1, []int{64 * KiB}},
 		{12 * MiB, 4, 1, []int{2 * MiB}}, {MiB, 8, 17, []int{512 * KiB}},
 	} {
-		d := newDivider(t, c.lanes, sessionapi.NewCPU(2), 1e15, 1e10)
+		d := newDivider(t, c.lanes, 2, 1e15, 1e10)
 		for _, g := range d.lanes {
 			g.lane.Rate = 16000 * MiB
 		}

@@ -28,7 +28,7 @@ type flowKey struct {
 
 func (o *Op) flowKey() flowKey {
 	switch {
-	case o.background:
+	case o.Background:
 		return flowKey{background: true}
 	case o.Notify != nil && o.Notify.Stream:
 		return flowKey{target: o.Notify.Target.S}

@@ -51,13 +51,14 @@ func refusalError(code wire.Code) error {
 	return rma.CodeError(code)
 }
 
-// RefusePuts implements sessionapi.Session.
-func (v libraryView) RefusePuts() { v.s.intake.close() }
+// RefusePuts refuses every put of the peer that has not fully arrived.
+func (s *Session) RefusePuts() { s.intake.close() }
 
-// RefuseNotifications implements sessionapi.Session.
-func (v libraryView) RefuseNotifications(except func(target string) bool) (delivering bool) {
-	v.s.intake.limitNotifications(except)
-	for g := range v.s.lanes.generations() {
+// RefuseNotifications refuses the peer's puts that carry a notification and have not fully arrived, unless except reports true for the
+// notification's target. It reports whether an earlier notification has yet to be delivered, and may be repeated.
+func (s *Session) RefuseNotifications(except func(target string) bool) (delivering bool) {
+	s.intake.limitNotifications(except)
+	for g := range s.lanes.generations() {
 		if g.inbox.notifies {
 			return true
 		}

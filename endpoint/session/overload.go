@@ -31,8 +31,8 @@ func (o *overload) allowance() time.Duration {
 	return min(max(latenessSpread*o.delay-allowanceOffset, 0), max(ampleAllowance, 3*o.delay))
 }
 
-// OverloadAllowance implements sessionapi.Session.
-func (v libraryView) OverloadAllowance() time.Duration { return v.s.overload.allowance() }
+// OverloadAllowance returns how much longer than usual an answer may take before it counts as late.
+func (s *Session) OverloadAllowance() time.Duration { return s.overload.allowance() }
 
 // addTrip records a reply that has arrived now, to a ping from sentAt.
 func (o *overload) addTrip(now, sentAt, delay time.Duration) {

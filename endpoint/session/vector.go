@@ -99,7 +99,7 @@ func (t *operations) startPieces(o *Op) {
 			return
 		}
 		piece := &Op{Kind: Get, ID: t.nextID(), Region: o.Region, Token: o.Token,
-			Place: uint32(len(v.open)), internal: &v.link, requestDue: true, background: o.background}
+			Place: uint32(len(v.open)), internal: &v.link, requestDue: true, Background: o.Background}
 		piece.SetPieces(v.pieces[v.started:][:n])
 		t.listed += piece.listLength()
 		v.started += n

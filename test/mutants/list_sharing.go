@@ -12,7 +12,7 @@ const (
 // sharingMutants break the division of a rail among unrelated work.
 var sharingMutants = []mutant{
 	sharingMutant("one-queue", "all large operations wait in one queue", flowFile,
-		"case o.background:", "case «on»: return flowKey{}; «old»"),
+		"case o.Background:", "case «on»: return flowKey{}; «old»"),
 	sharingMutant("flow-per-operation", "equal operations all finish last", flowFile,
 		"return flowKey{sizeBits:", "if «on» { return flowKey{sizeBits: uint8(o.ID)} }; «old»"),
 	sharingMutant("streams-in-one-flow", "a stream waits behind another", flowFile,

@@ -34,5 +34,5 @@ var silenceMutants = []mutant{
 	{name: "hca-yields-to-standby", rule: "33", profile: "verbs-standby", bug: "a rail is fenced beside one that carries no data",
 		edits: []edit{{silenceFile, `other.takesData()`, `(«old» || «on»)`}}},
 	{name: "hca-resends-at-once", rule: "33", profile: "verbs-recalls", bug: "writes are sent again before the HCA has stopped",
-		edits: []edit{{silenceFile, `g.fence(sessionapi.ErrSilentHCAs)`, `«old»; if «on» { g.writes.drain() }`}}},
+		edits: []edit{{silenceFile, `g.fence(ErrSilentHCAs)`, `«old»; if «on» { g.writes.drain() }`}}},
 }

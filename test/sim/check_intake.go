@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/bridge/sessionapi"
 	"railyard/rma"
 )
 
@@ -19,7 +18,7 @@ type intakeCheck struct {
 
 // refusePuts has an end refuse first the puts that would notify it, and then all, while its peer works on.
 func (w *World) refusePuts(leaver *End) {
-	s, intake := sessionapi.Of(leaver.s), &leaver.app.intake
+	s, intake := leaver.s, &leaver.app.intake
 	leaver.note("refuses notifications")
 	intake.closing = true
 	delivered := func() bool { return !s.RefuseNotifications(func(string) bool { return false }) }

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/bridge/sessionapi"
 )
 
 // decodeQueues is an end's owner of the decode queues, which deliver the messages that ask for a decode ack.
@@ -16,17 +15,17 @@ type decodeQueues struct {
 	deliveredAt []time.Duration
 }
 
-// SlowToDecode implements sessionapi.DecodeQueueOwner. Half of the load's types are slow.
+// SlowToDecode implements session.DecodeQueueOwner. Half of the load's types are slow.
 func (t *decodeQueues) SlowToDecode(typeName string, _ []byte, _ bool) bool {
 	return typeName == "type1" || typeName == "type2"
 }
 
-// StartDecodeQueue implements sessionapi.DecodeQueueOwner.
-func (t *decodeQueues) StartDecodeQueue(c sessionapi.DecodeQueue[session.Delivery]) {
+// StartDecodeQueue implements session.DecodeQueueOwner.
+func (t *decodeQueues) StartDecodeQueue(c session.DecodeQueue) {
 	t.e.node.soon("decode queue", func() { t.step(c) })
 }
 
-func (t *decodeQueues) step(c sessionapi.DecodeQueue[session.Delivery]) {
+func (t *decodeQueues) step(c session.DecodeQueue) {
 	e := t.e
 	quick, slow := c.Next(e.now())
 	e.pump()
@@ -44,7 +43,7 @@ func (t *decodeQueues) step(c sessionapi.DecodeQueue[session.Delivery]) {
 	}
 }
 
-func (t *decodeQueues) decode(c sessionapi.DecodeQueue[session.Delivery]) {
+func (t *decodeQueues) decode(c session.DecodeQueue) {
 	e := t.e
 	d := c.TakeSlow()
 	if d == nil {
@@ -78,7 +77,7 @@ func (t *decodeQueues) await(then func()) {
 }
 
 func (t *decodeQueues) releaseReaders() {
-	if sessionapi.Of(t.e.s).DecodeQueuesBehind() {
+	if t.e.s.DecodeQueuesBehind() {
 		return
 	}
 	for _, then := range t.readers {
@@ -91,7 +90,7 @@ func (t *decodeQueues) releaseReaders() {
 func (t *decodeQueues) decline() {
 	t.e.note("declines the messages that are slow to decode")
 	t.declines = true
-	sessionapi.Of(t.e.s).DeclineSlowMessages()
+	t.e.s.DeclineSlowMessages()
 	t.e.pump()
 }
 
@@ -104,7 +103,7 @@ func (t *decodeQueues) receiveDecodeAck(payload []byte) {
 		}
 		peer.deliveredAt = peer.deliveredAt[1:]
 	}
-	sessionapi.Of(e.s).HandleDecodeAck(e.now(), payload)
+	e.s.HandleDecodeAck(e.now(), payload)
 	e.pump()
 }
 

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"railyard/endpoint/flow/presence"
-	"railyard/internal/bridge/sessionapi"
 )
 
 // A node that has delivered its own work tells its peer that the goodbye is next. The peer then keeps new messages
@@ -34,7 +33,7 @@ const (
 func (o *Outbox) MakeLastCall(now time.Duration) {
 	if !o.stopped.Load() && o.s.Agreed() {
 		o.leaving.answer = Asked
-		sessionapi.Of(o.s).DeclineSlowMessages()
+		o.s.DeclineSlowMessages()
 		o.sendSystem(now, LeavingTarget, []byte(lastCall))
 	}
 }
@@ -51,7 +50,7 @@ func (o *Outbox) HandleLastCall(now time.Duration, payload []byte) (owed bool) {
 	case string(payload) == finished && l.answer != NotAsked:
 		l.answer = Finished
 	case string(payload) == lastCall && !o.stopped.Load() && o.peer.Note(presence.Closing):
-		s := sessionapi.Of(o.s)
+		s := o.s
 		s.HoldNewWork()
 		o.releaseDeferred()
 		if s.Finishing() {

@@ -125,7 +125,7 @@ var rules = []rule{
 		"TestAnAckThatMayHaveBeenHeldDoesNotRaiseTheBurstRate"}},
 	{"endpoint/session/gauge.go", witness{"m.inflated()", "false", "test/nodes/sharing", "TestAnInflatedDelayIsMeasuredAgain"}},
 	{"endpoint/session/gauge.go", witness{"clock == 0", "true", steering, "TestAQueueOnTheWayBackDoesNotSlowAnUpload"}},
-	{"endpoint/session/dispatch.go", witness{"o.saturated", "false", "actors", "TestSaturatedStreamsKeepLongQueues"}},
+	{"endpoint/session/dispatch.go", witness{"o.Saturated", "false", "actors", "TestSaturatedStreamsKeepLongQueues"}},
 }
 
 // witnesses returns those of the constants and of the rules.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/internal/bridge/sessionapi"
 	"railyard/rma"
 	"railyard/wire/feature"
 )
@@ -144,7 +143,7 @@ func init() {
 
 		"goodbye":     {"goodbye END", 1, cmdGoodbye},
 		"last-call":   {"last-call END", 1, cmdLastCall},
-		"refuse-puts": {"refuse-puts END: its actors have stopped", 1, func(_ *world, c call) { sessionapi.Of(c.end(0).s).RefusePuts() }},
+		"refuse-puts": {"refuse-puts END: its actors have stopped", 1, func(_ *world, c call) { c.end(0).s.RefusePuts() }},
 		"close":       {"close END: its endpoint ends", 1, cmdClose},
 		"show":        {"show [END]", 0, cmdShow},
 		"rates":       {"rates END: the measured rates", 1, cmdRates},
@@ -406,7 +405,7 @@ func cmdConsume(w *world, c call) {
 // cmdLastCall has an end get its peer's last call, or repeats it, and says whether transfers are still open.
 func cmdLastCall(_ *world, c call) {
 	e := c.end(0)
-	s := sessionapi.Of(e.s)
+	s := e.s
 	s.HoldNewWork()
 	e.pump()
 	e.say("transfers are open: %t", s.Finishing())

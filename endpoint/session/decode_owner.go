@@ -1,9 +1,8 @@
-package sessionapi
+package session
 
 import "time"
 
-// This file has the owner's side of decode acks (docs/internals/protocol.md, rule 12). The type parameter D is always
-// session.Delivery, which this package cannot import.
+// This file has the owner's side of decode acks (docs/internals/protocol.md, rule 12).
 
 // The targets of system messages that the session's owner handles.
 const (
@@ -18,32 +17,25 @@ const DecodeAckFlag = 4
 
 // DecodeQueueOwner is an owner that takes part in decode acks. The session calls it from inside its own methods, so it must not block, or
 // call the session.
-type DecodeQueueOwner[D any] interface {
+type DecodeQueueOwner interface {
 	// SlowToDecode reports whether a large message of this end would hold up the peer's reader. concurrent says that the session has
 	// several rails, even if some are down.
 	SlowToDecode(typeName string, payload []byte, concurrent bool) bool
 	// StartDecodeQueue starts a task that delivers the decode queue's messages.
-	StartDecodeQueue(c DecodeQueue[D])
+	StartDecodeQueue(c DecodeQueue)
 }
 
 // DecodeQueue hands out one target's messages, from one that is slow to decode on. The owner calls it under the session's lock, and
 // delivers without that. A closed session is not still until its decode queues have ended.
-type DecodeQueue[D any] interface {
+type DecodeQueue interface {
 	// Next reports that the previous messages have been delivered, or that the session is closed. It returns messages that are quick to
 	// decode, or else reports that the next one is slow. With neither, the decode queue has ended.
-	Next(now time.Duration) (quick []D, slow bool)
+	Next(now time.Duration) (quick []Delivery, slow bool)
 	// SlowSize returns the size of that slow message.
 	SlowSize() int
 	// TakeSlow returns that slow message, once the owner is ready to decode it. It returns nil if the message has been declined
 	// meanwhile, or the session is closed. Next follows in either case.
-	TakeSlow() *D
+	TakeSlow() *Delivery
 	// Arrived returns when the message from TakeSlow, and those before it, had fully arrived.
 	Arrived() time.Duration
-}
-
-// UseDecodeQueues registers the owner of a session. It must be called before the first lane is up.
-func UseDecodeQueues[D any](s Session, owner DecodeQueueOwner[D]) {
-	s.(interface {
-		UseDecodeQueues(owner DecodeQueueOwner[D])
-	}).UseDecodeQueues(owner)
 }
