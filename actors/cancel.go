@@ -11,6 +11,7 @@ import (
 	"railyard/endpoint/session"
 	"railyard/internal/base/cause"
 	"railyard/internal/protoactor"
+	"railyard/internal/protoactor/local"
 	"railyard/rma"
 )
 
@@ -51,7 +52,7 @@ func withoutCancelable(c actor.Context) actor.Context {
 const canceledType = "railyard.Canceled"
 
 // maxCallID is the length of the longest id of a call: its prefix, and 64 bits in base 32.
-const maxCallID = len(callPrefix) + 13
+const maxCallID = len(local.CallPrefix) + 13
 
 // giveUp ends a call whose context has ended with err. The handlers know of a deadline by themselves, so only a cancel is sent to them.
 func (c *call) giveUp(err error) {

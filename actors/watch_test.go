@@ -13,6 +13,7 @@ import (
 
 	"railyard/actors/internal/watch"
 	"railyard/internal/protoactor"
+	"railyard/internal/protoactor/local"
 	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
@@ -217,7 +218,7 @@ func testAFutureIsAnsweredOnce(t *testing.T) {
 	b.inbox(t, "x")
 	for _, endsFirst := range []bool{true, false} {
 		answers := &counting{}
-		future, ok := a.sys.ProcessRegistry.Add(answers, fmt.Sprint(futurePrefix, "counted", endsFirst))
+		future, ok := a.sys.ProcessRegistry.Add(answers, fmt.Sprint(local.FuturePrefix, "counted", endsFirst))
 		require.True(t, ok)
 		a.sys.Root.RequestWithCustomSender(b.at("x"), text("x"), future)
 		if endsFirst {

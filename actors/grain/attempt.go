@@ -15,7 +15,6 @@ import (
 	"railyard/actors/internal/nodeapi"
 	"railyard/internal/base/cause"
 	"railyard/internal/protoactor"
-	"railyard/internal/protoactor/local"
 	"railyard/rma"
 )
 
@@ -43,7 +42,7 @@ func (l *lookup) call(ctx context.Context, pid *actor.PID, message any, timeout 
 	if header != nil && header.Length() > 0 {
 		request.Header = header.ToMap()
 	}
-	request.SetHeader(local.TimeoutHeader, strconv.FormatInt(int64(timeout), 10))
+	request.SetHeader(timeoutHeader, strconv.FormatInt(int64(timeout), 10))
 	switch body.(type) {
 	case *cluster.SubscribeRequest, *cluster.UnsubscribeRequest:
 		request.SetHeader(heldHeader, original)

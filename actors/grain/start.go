@@ -36,7 +36,7 @@ type kind struct {
 type started struct {
 	activation *activation
 	pid        *actor.PID
-	move       *local.Move
+	move       *move
 	err        error
 }
 
@@ -53,7 +53,7 @@ func (l *lookup) runStart(ctx context.Context, placement actor.Context, a *activ
 	s.pid, s.err = a.spawn(detached{placement})
 	if s.err == nil {
 		process, _ := system.ProcessRegistry.GetLocal(s.pid.GetId())
-		s.move = local.Movable(process, &l.callers)
+		s.move = newMove(process, &l.callers)
 	} else if !errors.Is(s.err, errMoved) {
 		a.kind.counts.FailedStarts.Add(1)
 	}

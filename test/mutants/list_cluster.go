@@ -8,9 +8,9 @@ func clusterMutant(name, bug, profile, file, old, changed string) mutant {
 		edits: []edit{{path.Join("actors", file), old, changed}}}
 }
 
-// moveMutant breaks a rule for busy grains.
-func moveMutant(name, bug, old, changed string) mutant {
-	return clusterMutant("move-"+name, bug, "busy", "../internal/protoactor/local/move.go", old, changed)
+// moveMutant breaks a rule for busy grains, in a file of package grain.
+func moveMutant(name, bug, file, old, changed string) mutant {
+	return clusterMutant("move-"+name, bug, "busy", "grain/"+file+".go", old, changed)
 }
 
 // also returns the mutant with a further edit.
@@ -56,39 +56,44 @@ var clusterMutants = []mutant{
 	clusterMutant("leave-untold", "the others learn of a leave only by the goodbye", "planned", "grain/placement.go",
 		"slices.ContainsFunc(v.list(), isNews)", "«old» && !«on»"),
 	clusterMutant("await-cut", "a move does not wait for the grain's Awaits", "planned", "grain/activation.go",
-		"a.move.Begin(a.idleBy)", "if «on» { a.move.End() }; «old»"),
+		"a.move.begin(a.idleBy)", "if «on» { a.move.end() }; «old»"),
 	clusterMutant("await-without-quorum", "a grain waits for its Awaits when its member has no quorum", "outages", "grain/placement.go",
 		"!v.has(self) || p.life.Err() != nil", "(«old») && !«on»").
 		also("grain/activation.go", "p.claims.current.has(p.node.Address())", "(«old» || «on»)"),
 
 	// Moving a busy grain.
-	moveMutant("unanswered-ignored", "a grain stops although it owes an answer", "m.owed.Load() > 0", "«old» && !«on»"),
-	moveMutant("nothing-held", "a busy grain serves the calls that add work", "m.slow[methodOf(call)]", "«old» && !«on»"),
-	moveMutant("methods-alike", "all methods of a generated grain count as one", "m.index = generated.GetMethodIndex()",
+	moveMutant("unanswered-ignored", "a grain stops although it owes an answer", "move_work", "m.unanswered.Load() > 0", "«old» && !«on»"),
+	moveMutant("nothing-held", "a busy grain serves the calls that add work", "move_hold", "m.slow[methodOf(call)]", "«old» && !«on»"),
+	moveMutant("methods-alike", "all methods of a generated grain count as one", "move_work", "m.index = generated.GetMethodIndex()",
 		"if !«on» { «old» }"),
-	moveMutant("suspects-served", "calls that add work through a one-way message are served", "c.blocks && m.indirect", "«old» && !«on»"),
-	moveMutant("reads-suspected", "reads wait for a timer's Awaits", "m.afterCall || m.afterTurn", "«old» || «on»"),
-	moveMutant("jobs-unsuspected", "calls that send a job to their grain are served", "m.afterCall = m.followUp.Load()", "«old» && !«on»"),
-	moveMutant("chains-unsuspected", "calls that prolong a chain of writes are served", "m.afterTurn = m.followUp.Load()", "«old» && !«on»"),
-	moveMutant("held-beyond-patience", "a call waits for the limit although its caller cannot", "time.Until(*limit) <= patience",
-		"«old» || «on» && patience > 0"),
-	moveMutant("held-only-at-the-end", "a call that cannot wait for the limit does not wait at all", "return m.began.Add(patience)",
-		"if «on» { patience = 0 }\n«old»"),
-	moveMutant("held-only-at-first", "no call waits for the limit", "return limit.Add(time.Hour)", "if !«on» { «old» }"),
-	moveMutant("timeout-unseen", "a generated client's own timeout is not known", "c.timeout = time.Duration(nanoseconds)",
+	moveMutant("suspects-served", "calls that add work through a one-way message are served", "move_hold", "terms.blocks && m.indirect",
+		"«old» && !«on»"),
+	moveMutant("reads-suspected", "reads wait for a timer's Awaits", "move_hold", "m.afterCall || m.afterTurn", "«old» || «on»"),
+	moveMutant("jobs-unsuspected", "calls that send a job to their grain are served", "move_work", "m.afterCall = m.followUp.Load()",
+		"«old» && !«on»"),
+	moveMutant("chains-unsuspected", "calls that prolong a chain of writes are served", "move_work", "m.afterTurn = m.followUp.Load()",
+		"«old» && !«on»"),
+	moveMutant("held-beyond-patience", "a call waits for the limit although its caller cannot", "move_hold",
+		"time.Until(*m.limit.Load()) <= patience", "«old» || «on» && patience > 0"),
+	moveMutant("held-only-at-the-end", "a call that cannot wait for the limit does not wait at all", "move_hold",
+		"return m.began.Add(patience)", "if «on» { patience = 0 }\n«old»"),
+	moveMutant("held-only-at-first", "no call waits for the limit", "move_hold", "return untilStop", "if !«on» { «old» }"),
+	moveMutant("timeout-unseen", "a generated client's own timeout is not known", "move_hold", "terms.timeout = time.Duration(nanoseconds)",
 		"if !«on» { «old» }"),
-	moveMutant("async-passed", "AskAsync counts as a call that blocks", "!strings.HasSuffix(sender.Id, AsyncSuffix)", "(«old» || «on»)"),
-	moveMutant("no-lap", "a grain stops before its message to itself", "s.laps >= maxLaps", "(«old» || «on»)"),
-	moveMutant("endless-laps", "a grain that keeps sending to itself is never idle", "|| enough", "«old» && !«on»"),
-	moveMutant("long-laps", "calls wait while an idle grain follows a steady backlog", "time.Since(m.began) > m.limit.Load().Sub(m.began)/3", "«old» && !«on»"),
-	moveMutant("pill-cuts", "an idle timeout cuts off the Awaits", "s.closed = true", "«old»; if «on» { m.End() }"),
-	moveMutant("served-after-stopping", "a grain takes requests while its children stop", "own || m.passesStop(message)",
-		"«old» || «on» && !m.life.stopped.Load()"),
-	moveMutant("unreachable", "no lookup returns a busy grain", "m.lingers.Store(true)", "m.lingers.Store(!«on»)"),
-	moveMutant("lookups-eager", "Get returns a grain that is about to stop", "return eager ||", "«old» «on» ||"),
-	moveMutant("lookups-patient", "the lookup of a call with a short deadline waits", "if m == nil || !m.lingers",
+	moveMutant("async-passed", "AskAsync counts as a call that blocks", "move_hold", "!strings.HasSuffix(sender.Id, local.AsyncSuffix)",
+		"(«old» || «on»)"),
+	moveMutant("no-lap", "a grain stops before its message to itself", "move", "s.laps.idle >= maxLaps", "(«old» || «on»)"),
+	moveMutant("endless-laps", "a grain that keeps sending to itself is never idle", "move", "|| enough", "«old» && !«on»"),
+	moveMutant("long-laps", "calls wait while an idle grain follows a steady backlog", "move",
+		"time.Since(m.began) > lapTime.of(m.limit.Load().Sub(m.began))", "«old» && !«on»"),
+	moveMutant("pill-cuts", "an idle timeout cuts off the Awaits", "move", "s.closed = true", "«old»; if «on» { m.end() }"),
+	moveMutant("served-after-stopping", "a grain takes requests while its children stop", "move", "own || m.passesStop(message)",
+		"«old» || «on» && !m.life.Stopped()"),
+	moveMutant("unreachable", "no lookup returns a busy grain", "move", "m.advance(moveLingering)", "if !«on» { «old» }"),
+	moveMutant("lookups-eager", "Get returns a grain that is about to stop", "move", "return eager ||", "«old» «on» ||"),
+	moveMutant("lookups-patient", "the lookup of a call with a short deadline waits", "move", "if m == nil || !m.is(moveLingering)",
 		"eager = eager && !«on»\n«old»"),
-	moveMutant("cut-unexplained", "the error of a call does not name the move", "m == nil || !m.over.Load()", "«old» || «on»"),
+	moveMutant("cut-unexplained", "the error of a call does not name the move", "move", "if !m.is(moveOverdue)", "«old» || «on»"),
 	clusterMutant("move-holder-unasked", "a new owner does not ask the old one for a busy grain", "busy", "grain/relay.go",
 		"string(holder) != p.node.Address()", "«old» && !«on»"),
 
@@ -97,12 +102,12 @@ var clusterMutants = []mutant{
 		"c.Watch(pidKey(m).pid())", "if !«on» { «old» }"),
 
 	// Ordinary busy grains, and a leave with a deadline.
-	clusterMutant("move-futures-held", "calls whose senders go on are held", "moves", "../internal/protoactor/local/move.go",
-		"m.stay.closed, c.blocks", "m.stay.closed, (c.blocks || «on»)"),
-	clusterMutant("move-held-and-shed", "a grain that sheds has its reads held", "moves", "../internal/protoactor/local/move.go",
+	clusterMutant("move-futures-held", "calls whose senders go on are held", "moves", "grain/move_hold.go",
+		"m.stay.closed, terms.blocks", "m.stay.closed, (terms.blocks || «on»)"),
+	clusterMutant("move-held-and-shed", "a grain that sheds has its reads held", "moves", "grain/move_hold.go",
 		"m.life.WaitLimit == 0", "(«old» || «on»)"),
-	clusterMutant("backlog-outlasts-limit", "a grain sees its limit only after its backlog", "deadlines", "../internal/protoactor/local/move.go",
-		"m.stay == nil && m.over.Load()", "«old» && !«on»"),
+	clusterMutant("backlog-outlasts-limit", "a grain sees its limit only after its backlog", "deadlines", "grain/move.go",
+		"m.stay == nil && m.is(moveOverdue)", "«old» && !«on»"),
 	clusterMutant("stuck-unfenced", "a stuck grain starts elsewhere at its member's goodbye", "deadlines", "grain/fence.go",
 		"f.grains[id.AsKey()]", "«old» && !«on»"),
 	clusterMutant("stuck-no-goodbye", "a member with a stuck grain says no goodbye", "deadlines", "grain/leave.go",

@@ -52,7 +52,9 @@ func (js *Jobs) begin(t *Turn) {
 	if running := l.turns.running; running != nil && running.job != nil {
 		t.job = running.job
 		t.job.turns++
-		l.move.Load().noteFollowUp(l.Self)
+		if m := l.mover(); m != nil {
+			m.NoteFollowUp(l.Self)
+		}
 		return
 	}
 	if js.open == nil {
@@ -61,7 +63,9 @@ func (js *Jobs) begin(t *Turn) {
 	t.job = &job{life: l, turns: 1}
 	js.open[t.job] = struct{}{}
 	l.jobs.Add(1)
-	l.move.Load().noteWork(protoactor.Current(t.context))
+	if m := l.mover(); m != nil {
+		m.NoteWork(protoactor.Current(t.context))
+	}
 	if js.delaying {
 		t.job.delayPill()
 	}
@@ -90,8 +94,8 @@ func (js *Jobs) end(t *Turn) {
 			delete(js.actors, j.life)
 		}
 	}
-	if j.life.jobs.Add(-1) == 0 {
-		j.life.move.Load().wake()
+	if j.life.jobs.Add(-1) == 0 && j.life.mover() != nil {
+		j.life.mover().Wake()
 	}
 	if j.releasePill() {
 		js.ended++

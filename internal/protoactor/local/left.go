@@ -40,8 +40,8 @@ func (l *Life) findOrigins() {
 	}
 }
 
-// leave reports a message that the actor has left in its mailbox, which protoactor would discard silently.
-func (l *Life) leave(message any) {
+// Leave reports a message that the actor has left in its mailbox, which protoactor would discard silently.
+func (l *Life) Leave(message any) {
 	switch actor.UnwrapEnvelopeMessage(message).(type) {
 	case *actor.PoisonPill, *actor.ReceiveTimeout: // they are moot
 		return

@@ -25,7 +25,7 @@ func (l *Life) passPill(message any) any {
 		}
 		p.message = message
 		p.waiting.Store(true) // before the jobs are read: the last job then either sees this, or has ended
-	} else if _, own := message.(wakeUp); !own {
+	} else if _, own := message.(WakeUp); !own {
 		l.deadLetter(message)
 	}
 	if p.delayed() {
@@ -40,7 +40,7 @@ func (l *Life) passPill(message any) any {
 func (l *Life) wakePill() bool {
 	waiting := l.pill.waiting.Load()
 	if waiting && !l.pill.delayed() {
-		l.outbox.Post(l.System, l.Self, l.process, wakeUp{})
+		l.outbox.Post(l.System, l.Self, l.process, WakeUp{})
 	}
 	return waiting
 }

@@ -116,8 +116,7 @@ func (s *outboxSink) Take(message any, _ Disposition) {
 	defer contain(s.system, s.pid)
 	p := s.process
 	if a, ok := p.(*actor.ActorProcess); ok && Gone(s.system, s.pid.Id, a) {
-		switch message.(type) {
-		case wakeUp, departure, lap:
+		if _, own := message.(WakeUp); own {
 			return
 		}
 		p = s.system.DeadLetter

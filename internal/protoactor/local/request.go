@@ -31,13 +31,25 @@ type Request interface {
 	Caller() (ctx context.Context, wait bool)
 }
 
+// The id of a request's sender shows what kind of request it is.
+const (
+	// FuturePrefix begins the ids that protoactor gives to futures, and to nothing else.
+	FuturePrefix = "future$"
+	// CallPrefix begins the id that a call's request names as its sender. To a peer it is a future's id, so that peer
+	// replies, forwards and authorizes as it does for futures. Protoactor never generates the dot.
+	CallPrefix = FuturePrefix + "."
+	// AsyncSuffix ends the id of a call whose sender does not wait for it.
+	AsyncSuffix = "z"
+)
+
 // Shedder is an actor that refuses requests.
 type Shedder = interface{ CountRefusal() }
 
 // Remote is implemented by the processes that stand for the actors of other nodes. They report on requests themselves.
 type Remote interface{ Remote() }
 
-func requestOf(message any) Request {
+// RequestOf returns the request that a message is a copy of, or nil.
+func RequestOf(message any) Request {
 	if envelope, ok := message.(*actor.MessageEnvelope); ok && envelope.Sender != nil {
 		request, _ := protoactor.Bound(envelope.Sender).(Request)
 		return request
@@ -59,7 +71,7 @@ type Handover struct {
 // Hand makes sure that a request learns what the process does with it. Call it before posting any message that may be a request, and Done
 // afterwards.
 func Hand(system *actor.ActorSystem, id string, p actor.Process, message any) Handover {
-	request := requestOf(message)
+	request := RequestOf(message)
 	if _, remote := p.(Remote); request == nil || remote || p == actor.Process(system.DeadLetter) {
 		return Handover{To: p}
 	}
@@ -100,8 +112,10 @@ func (h Handover) Done() {
 
 // Sending implements protoactor.Hooks. It follows a request to the next process.
 func (l *Life) Sending(c actor.SenderContext, to *actor.PID, message *actor.MessageEnvelope) bool {
-	l.move.Load().noteFollowUp(to)
-	request := requestOf(message)
+	if m := l.mover(); m != nil {
+		m.NoteFollowUp(to)
+	}
+	request := RequestOf(message)
 	if request == nil || to == nil {
 		return false
 	}
@@ -123,7 +137,7 @@ func init() { routing = protoactor.NewRouting(route) }
 
 // route is Sending for a router. That sends in its caller's goroutine, so it waits for a full mailbox only as long as that caller would.
 func route(c actor.SenderContext, to *actor.PID, message *actor.MessageEnvelope) {
-	request := requestOf(message)
+	request := RequestOf(message)
 	if request == nil || to == nil {
 		c.Send(to, protoactor.Bare(message))
 		return

@@ -42,7 +42,7 @@ func init() {
 
 func runCleanUp(c actor.Context, envelope *actor.MessageEnvelope, handler func()) {
 	err := callback.Run(c.ActorSystem(), "clean-up", handler)
-	if request := requestOf(envelope); request != nil && err != nil {
+	if request := RequestOf(envelope); request != nil && err != nil {
 		request.Pass()
 		request.Drop(errActorEnded)
 	}

@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"errors"
 	"reflect"
 	"sync"
@@ -42,8 +43,10 @@ type turns struct {
 	held     []*Turn
 }
 
-// wakeUp is a user message that the actor never gets. It shows that the mailbox is not suspended.
-type wakeUp struct{}
+// WakeUp is a user message that the actor never gets. It shows that the mailbox is not suspended.
+type WakeUp struct {
+	Mark uint8 // 0, unless a Mover has posted it
+}
 
 // ErrActorEnded is the cause of a request whose actor has ended in the middle of it.
 var ErrActorEnded = errors.New("the actor stopped or restarted while it was serving the request")
@@ -116,8 +119,8 @@ func (t *Turn) abandon() {
 	defer t.jobs.end(t)
 	t.abandoned()
 	err := errActorEnded
-	if t.to != nil {
-		err = t.to.life.move.Load().explainEnd(t.sender)
+	if t.to != nil && t.to.life.mover() != nil {
+		err = cmp.Or(t.to.life.mover().ExplainEnd(t.sender), err)
 	}
 	if request, ok := protoactor.Bound(t.sender).(Request); ok {
 		request.Pass()
@@ -136,7 +139,7 @@ func (t *Turn) take() {
 		l.hold(t)
 	case !t.over.Swap(true):
 		t.unfollow()
-		if l.move.Load() != nil {
+		if l.mover() != nil {
 			l.continueGrain(t)
 		} else {
 			l.run(t)
@@ -156,8 +159,10 @@ func ContinuesGrain(function string) bool {
 func (l *Life) run(t *Turn) {
 	returned := false
 	l.turns.running = t
-	move := l.move.Load()
-	move.beforeHandler()
+	mover := l.mover()
+	if mover != nil {
+		mover.BeforeHandler()
+	}
 	defer func() {
 		l.turns.running, l.turns.paused = nil, !returned
 		t.jobs.end(t)
@@ -168,13 +173,15 @@ func (l *Life) run(t *Turn) {
 	} else {
 		t.run()
 	}
-	move.afterContinuation()
+	if mover != nil {
+		mover.AfterContinuation()
+	}
 	returned = true
 }
 
 func (l *Life) hold(t *Turn) {
 	if l.turns.held == nil && !l.unhooked && !protoactor.MailboxOf(l.process).Backlogged() {
-		l.outbox.Post(l.System, l.Self, l.process, wakeUp{})
+		l.outbox.Post(l.System, l.Self, l.process, WakeUp{})
 	}
 	l.turns.held = append(l.turns.held, t)
 }
