@@ -1,7 +1,7 @@
 package main
 
 const (
-	fleet = "./test/sim/fleet"
+	fleet = "./test/sim fleet"
 
 	railsetCutOffFile     = "endpoint/railset/cutoff.go"
 	railsetDrainFile      = "endpoint/railset/drain.go"

@@ -1,7 +1,7 @@
 package main
 
 const (
-	trafficSimulator = "./test/sim/traffic"
+	trafficSimulator = "./test/sim traffic"
 
 	outboundAdmission    = "endpoint/flow/outbound/admission.go"
 	outboundCredit       = "endpoint/flow/outbound/credit.go"

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"railyard/internal/support/mutation"
@@ -30,7 +31,8 @@ func main() {
 func runnable(list []mutant) []mutation.Mutant {
 	var all []mutation.Mutant
 	for _, m := range list {
-		r := mutation.Mutant{Name: m.name, Rule: m.rule, Bug: m.bug, Simulator: m.simulator, Args: m.args}
+		r := mutation.Mutant{Name: m.name, Rule: m.rule, Bug: m.bug, Args: m.args}
+		r.Simulator, r.Command, _ = strings.Cut(m.simulator, " ")
 		if m.simulator == "" {
 			r.Simulator, r.Args = "./test/sim", []string{"--shrink", "0"}
 		}

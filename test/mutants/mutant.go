@@ -9,7 +9,7 @@ type mutant struct {
 	rule string
 	// bug says what goes wrong while it is active.
 	bug string
-	// simulator is the package of the command that must catch it. The default is ./test/sim.
+	// simulator is the package of the command that must catch it, and its subcommand if any. The default is ./test/sim.
 	simulator string
 	// args follow the flags that choose the seeds.
 	args []string

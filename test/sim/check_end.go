@@ -72,7 +72,7 @@ func (w *World) standstillCheck() {
 
 // railsIdle reports whether every rail works and has nothing in flight.
 func (e *End) railsIdle() bool {
-	return !slices.ContainsFunc(e.rails, func(r *railEnd) bool { return !r.usable() || r.carrier.gen.BytesInFlight() > 0 })
+	return !slices.ContainsFunc(e.rails, func(r *railEnd) bool { return !r.usable() || r.carrier.Gen.BytesInFlight() > 0 })
 }
 
 // releaseCheck follows a long calm. A completed operation counts against Config.MaxOpen until it is released, so that must have happened
@@ -141,7 +141,7 @@ func (e *End) done() bool {
 		return false
 	}
 	for _, r := range e.rails {
-		if int(r.id) != e.pair.lost && !r.path.asleep && (r.carrier == nil || !r.carrier.gen.Usable()) {
+		if int(r.id) != e.pair.lost && !r.path.asleep && (r.carrier == nil || !r.carrier.Gen.Usable()) {
 			return false
 		}
 	}
@@ -181,7 +181,7 @@ func (r *railEnd) state() string {
 		return fmt.Sprintf("no connection (dialing: %v)", r.dialing)
 	}
 	return fmt.Sprintf("generation %d, usable: %v, suspect: %v, %d bytes in flight, socket: %v",
-		c.gen.ID, c.gen.Usable(), c.suspect, c.gen.BytesInFlight(), c.sock.err)
+		c.Gen.ID, c.Gen.Usable(), c.Suspect, c.Gen.BytesInFlight(), c.sock.err)
 }
 
 // checkEnd is the last look at everything.

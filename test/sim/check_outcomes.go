@@ -30,7 +30,7 @@ func (e *End) endedBySession(err error) bool { return e.ended && errors.Is(err, 
 // if the transport then accepts none of it.
 func (e *End) noteOpenWrites() {
 	for _, c := range e.writers {
-		c.tap.record(&e.planned, &c.out, c.out.Size())
+		c.tap.record(&e.planned, &c.Out, c.Out.Size())
 	}
 }
 

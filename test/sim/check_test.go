@@ -168,7 +168,7 @@ func TestOperationCheckerSees(t *testing.T) {
 
 func TestLivesCheckerSees(t *testing.T) {
 	_, a, b := quietWorld(t)
-	g := a.rails[0].carrier.gen
+	g := a.rails[0].carrier.Gen
 	require.Contains(t, broke(func() { a.epoch.lives.settled(a, g) }), "may still apply")
 	require.Contains(t, broke(func() { a.epoch.lives.attached(a, g) }), "twice")
 

@@ -2,6 +2,9 @@
 // these can have, in one goroutine on a virtual clock. What the protocol promises is checked all the while by
 // checkers that know both ends.
 //
+// A first argument chooses another simulator: fleet for NICs that come and go, traffic for flow control, or steering for the scheduler.
+// Each is a package below this one. All drive their sessions through internal/driver.
+//
 //	options.go   what a seed chooses: how many lanes, how fast, which work, which faults
 //	profiles.go  pressures: options that make one kind of trouble likely
 //	world.go     clock, event queue, randomness, trace, failure

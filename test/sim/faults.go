@@ -259,6 +259,6 @@ func (w *World) breakTransport() {
 // alarm has a card say that its carrier is gone, though nothing is wrong.
 func (w *World) alarm() {
 	if c := w.anyCarrier(); c != nil && w.fault(FaultAlarm) {
-		c.e.node.soon("alarm", func() { c.pulse.Accuse(c.e.now()) })
+		c.e.node.soon("alarm", func() { c.Health.Accuse(c.e.now()) })
 	}
 }

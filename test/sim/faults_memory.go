@@ -5,17 +5,17 @@ import "railyard/internal/base/mem"
 // faultRead reports whether the open read meets a destination that cannot be written.
 func (c *carrier) faultRead() bool {
 	w := c.e.w
-	if c.sc.Region == nil || w.opt.BadMemory == 0 || !w.chance(w.opt.BadMemory) {
+	if c.In.Region == nil || w.opt.BadMemory == 0 || !w.chance(w.opt.BadMemory) {
 		return false
 	}
 	w.Count.BadMemory++
-	c.sc.Faulted = true
+	c.In.Faulted = true
 	return true
 }
 
 // faultWrite sometimes reports memory of the open write as unreadable: a region that answers a get, or the source of a place.
 func (c *carrier) faultWrite() {
-	w, out := c.e.w, &c.out
+	w, out := c.e.w, &c.Out
 	n := len(out.Pins) + len(out.Places)
 	if n == 0 || w.opt.BadMemory == 0 || !w.chance(w.opt.BadMemory) {
 		return

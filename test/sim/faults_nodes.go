@@ -1,7 +1,6 @@
 package main
 
 import (
-	"container/heap"
 	"time"
 )
 
@@ -54,12 +53,12 @@ func (w *World) jump() {
 	}
 	w.note("node %d: its clock leaps by %s", n.id, leap)
 	n.skew += leap
-	for i := range w.queue {
-		if q := &w.queue[i]; q.node == n {
-			q.at = max(q.at-leap, w.now)
+	w.queue.Reschedule(func(at time.Duration, e event) time.Duration {
+		if e.node != n {
+			return at
 		}
-	}
-	heap.Init(&w.queue)
+		return max(at-leap, w.now)
+	})
 }
 
 // recorded is a hello that went over a path, for whoever listens there.

@@ -73,10 +73,10 @@ func (c *carrier) faultMessage() {
 	if w.opt.BadMemory == 0 || w.opt.Ending != Peace || w.calm {
 		return
 	}
-	if i := slices.IndexFunc(c.out.Bufs, c.e.app.startsLargeMessage); i >= 0 && w.chance(w.opt.BadMemory) {
+	if i := slices.IndexFunc(c.Out.Bufs, c.e.app.startsLargeMessage); i >= 0 && w.chance(w.opt.BadMemory) {
 		w.Count.BadMemory++
 		c.e.unreadable = true
-		c.out.Unreadable = append(c.out.Unreadable, i)
+		c.Out.Unreadable = append(c.Out.Unreadable, i)
 	}
 }
 

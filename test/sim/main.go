@@ -7,6 +7,10 @@ import (
 	"os"
 	"runtime/pprof"
 	"time"
+
+	fleetsim "railyard/test/sim/fleet"
+	steeringsim "railyard/test/sim/steering"
+	trafficsim "railyard/test/sim/traffic"
 )
 
 func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
@@ -19,7 +23,15 @@ const (
 	codePanic    = 3 // a panic that was no checker's
 )
 
+// simulators are those that a first argument names. Without one, the command simulates sessions.
+var simulators = map[string]func(args []string, out io.Writer) int{
+	"fleet": fleetsim.Main, "traffic": trafficsim.Main, "steering": steeringsim.Main,
+}
+
 func run(args []string, out, errOut io.Writer) int {
+	if len(args) > 0 && simulators[args[0]] != nil {
+		return simulators[args[0]](args[1:], out)
+	}
 	s, err := parse(args)
 	if errors.Is(err, errHelp) {
 		usage(out)
@@ -51,16 +63,16 @@ func run(args []string, out, errOut io.Writer) int {
 // playAll plays the seeds that were asked for.
 func playAll(s *settings, out, errOut io.Writer) int {
 	begun := time.Now()
-	b := &batch{count: s.seeds, verbose: s.verbose, play: Play, recipe: func(i uint64) recipe {
+	b := &batch{count: s.seeds.Count, verbose: s.verbose, play: Play, recipe: func(i uint64) recipe {
 		r := s.recipe
 		r.seed += i
 		return r
 	}}
-	if s.limit > 0 {
-		b.until = begun.Add(s.limit)
+	if s.seeds.Limit > 0 {
+		b.until = begun.Add(s.seeds.Limit)
 	}
 	line := showProgress(errOut, func() string {
-		return fmt.Sprintf("%d of %d worlds, %s", b.soFar(), s.seeds, time.Since(begun).Round(time.Second))
+		return fmt.Sprintf("%d of %d worlds, %s", b.soFar(), s.seeds.Count, time.Since(begun).Round(time.Second))
 	})
 	sum, failed := b.run()
 	line.stop()

@@ -103,7 +103,7 @@ func (n *Node) at(t time.Duration) time.Duration { return t - n.born + n.skew + 
 
 // after has fn run by the node's process after d, or when it is running again; never once it is dead.
 func (n *Node) after(d time.Duration, tag string, fn func()) {
-	n.w.push(event{at: n.w.now + max(d, 0), tag: tag, node: n, fn: fn})
+	n.w.queue.Push(n.w.now+max(d, 0), event{tag: tag, node: n, fn: fn})
 }
 
 // turn is how long a goroutine of the node waits until it runs.

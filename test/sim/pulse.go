@@ -1,39 +1,27 @@
 package main
 
-import (
-	"railyard/endpoint/railset/vitals"
-	"railyard/rail"
-)
-
 // beat looks at the generation's health, and goes on doing so.
 func (c *carrier) beat() {
-	if c.dead || c.gen.Fenced() {
+	if c.dead || c.Gen.Fenced() {
 		return
 	}
 	e := c.e
-	v := vitals.Of(e.s, c.gen, nil, e.now())
+	v := c.Vitals(e.now(), nil)
 	c.checks++
-	a := c.pulse.Assess(e.now(), v)
+	a := c.Health.Assess(e.now(), v)
 	c.health.look(e.now(), v, a)
-	if a.SendBeat {
-		e.s.Beat(e.now(), c.gen)
-	}
-	switch {
-	case a.Verdict == rail.Unhealthy && !c.suspect:
-		c.suspect = true
+	switch changed := c.Obey(e.now(), a); {
+	case changed && c.Suspect:
 		e.w.Count.Suspects++
-		e.note("rail %d generation %d is suspect: %v", c.r.id, c.gen.ID, a.Cause)
-		e.s.Suspect(e.now(), c.gen, a.Cause)
-	case a.Verdict == rail.Healthy && c.suspect:
-		c.suspect = false
-		e.note("rail %d generation %d is trusted again", c.r.id, c.gen.ID)
-		e.s.Trust(e.now(), c.gen)
+		e.note("rail %d generation %d is suspect: %v", c.r.id, c.Gen.ID, a.Cause)
+	case changed:
+		e.note("rail %d generation %d is trusted again", c.r.id, c.Gen.ID)
 	}
 	e.pump()
 	if c.dead {
 		return
 	}
-	if c.suspect {
+	if c.Suspect {
 		c.r.look()
 	}
 	checks := c.checks
@@ -50,7 +38,7 @@ func (e *End) probeRails() {
 	for _, r := range e.rails {
 		if c := r.carrier; c != nil {
 			e.node.soon("probe", func() {
-				c.pulse.Urge()
+				c.Health.Urge()
 				c.beat()
 			})
 		}

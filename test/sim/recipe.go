@@ -31,9 +31,8 @@ var (
 	errLength  = errors.New("a world cannot last less than no time")
 )
 
-// flags defines the flags that are a recipe; the seed's is --from.
+// flags defines the flags that are a recipe, apart from the seed's, which is --from.
 func (r *recipe) flags(fs *flag.FlagSet) {
-	fs.Uint64Var(&r.seed, "from", 1, "the first seed")
 	fs.StringVar(&r.profile, "profile", "", "put every world under this pressure (profiles.go)")
 	fs.Func("without", "features to leave out, with commas between them (options.go)", func(list string) error {
 		r.without = append(r.without, strings.FieldsFunc(list, func(c rune) bool { return c == ',' })...)
@@ -70,6 +69,7 @@ func parseRecipe(text string) (recipe, error) {
 	fs := flag.NewFlagSet("recipe", flag.ContinueOnError)
 	fs.SetOutput(io.Discard)
 	r.flags(fs)
+	fs.Uint64Var(&r.seed, "from", 1, "")
 	one := fs.Int("seeds", 1, "")
 	if err := fs.Parse(strings.Fields(text)); err != nil {
 		return r, fmt.Errorf("%q is no recipe: %w", text, err)

@@ -8,14 +8,15 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"railyard/internal/support/seeds"
 )
 
 // settings is the command line.
 type settings struct {
 	recipe   recipe // its seed is the first one
-	seeds    uint64
+	seeds    seeds.Range
 	verbose  bool
-	limit    time.Duration
 	profile  string
 	shrink   time.Duration
 	save     string
@@ -34,9 +35,8 @@ func (s *settings) flags() *flag.FlagSet {
 	fs := flag.NewFlagSet("sim", flag.ContinueOnError)
 	fs.SetOutput(io.Discard)
 	s.recipe.flags(fs)
-	fs.Uint64Var(&s.seeds, "seeds", 100, "how many worlds")
+	s.seeds.Flags(fs, 100)
 	fs.BoolVar(&s.verbose, "v", false, "tell each story while it happens, one world at a time")
-	fs.DurationVar(&s.limit, "for", 0, "begin no more worlds after this real time (0: play them all)")
 	fs.StringVar(&s.profile, "cpuprofile", "", "write a profile of the processor's time to this `file`")
 	fs.DurationVar(&s.shrink, "shrink", time.Minute, "real time to look for a smaller world that fails in the same way (0: none)")
 	fs.StringVar(&s.save, "save", "", "write what is left of a failure to testdata/regressions, under this `name`")
@@ -49,19 +49,19 @@ func (s *settings) flags() *flag.FlagSet {
 func parse(args []string) (settings, error) {
 	var s settings
 	fs := s.flags()
-	switch err := fs.Parse(args); {
+	err := fs.Parse(args)
+	s.recipe.seed = s.seeds.From
+	switch {
 	case errors.Is(err, flag.ErrHelp):
 		return s, errHelp
 	case err != nil:
 		return s, fmt.Errorf("%w; --help lists the flags", err)
 	case fs.NArg() > 0:
-		return s, fmt.Errorf("what is %q? There are only flags; --help lists them", fs.Arg(0))
-	case s.limit < 0 || s.shrink < 0 || s.soak < 0:
-		return s, errors.New("--for, --shrink and --soak take no time that is less than none")
-	case s.seeds == 0:
-		return s, errors.New("--seeds 0 plays nothing; say how many worlds")
-	case s.recipe.seed+(s.seeds-1) < s.recipe.seed:
-		return s, fmt.Errorf("--from %d --seeds %d: seeds end before that", s.recipe.seed, s.seeds)
+		return s, fmt.Errorf("what is %q? There are only a simulator and flags; --help lists them", fs.Arg(0))
+	case s.shrink < 0 || s.soak < 0:
+		return s, errors.New("--shrink and --soak take no time that is less than none")
+	case s.recipe.seed+(s.seeds.Count-1) < s.recipe.seed:
+		return s, fmt.Errorf("--from %d --seeds %d: seeds end before that", s.recipe.seed, s.seeds.Count)
 	case s.recipe.faults < allFaults:
 		return s, fmt.Errorf("--faults %d: at the least it is 0, or -1 for as they come", s.recipe.faults)
 	case s.soak > 0 && s.recipe.profile != "":
@@ -70,7 +70,7 @@ func parse(args []string) (settings, error) {
 		return s, fmt.Errorf("--save %q: a name has small letters, digits and single hyphens between them", s.save)
 	}
 	fs.Visit(func(f *flag.Flag) { s.chosen = s.chosen || f.Name == "from" })
-	_, err := s.recipe.options()
+	_, err = s.recipe.options()
 	return s, err
 }
 
@@ -78,7 +78,7 @@ func parse(args []string) (settings, error) {
 func usage(out io.Writer) {
 	var s settings
 	fs := s.flags()
-	fmt.Fprintln(out, "Usage: go run ./test/sim [flags]")
+	fmt.Fprintln(out, "Usage: go run ./test/sim [fleet | traffic | steering] [flags]\nEach of those has its own --help. Without one:")
 	fs.SetOutput(out)
 	fs.PrintDefaults()
 }

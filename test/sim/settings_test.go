@@ -20,7 +20,7 @@ func TestWrongUsageIsOneLineAndCode2(t *testing.T) {
 		"--without sorrow,gets":         `"sorrow,gets": there is no such feature`,
 		"--length -1s":                  "less than no time",
 		"--faults -2":                   "at the least it is 0",
-		"--for -1s":                     "less than none",
+		"--for -1s":                     "must not be negative",
 		"--shrink -1s":                  "less than none",
 		"--soak 1s --profile gets":      "all profiles in turn",
 		"--save ../other":               "small letters",
@@ -95,7 +95,7 @@ func FuzzFlags(f *testing.F) {
 			require.NotContains(t, oneLine(err), "\n")
 			return
 		}
-		require.NotZero(t, s.seeds)
+		require.NotZero(t, s.seeds.Count)
 		_, err = s.recipe.options()
 		require.NoError(t, err)
 		again, err := parseRecipe(s.recipe.String())

@@ -40,7 +40,7 @@ func (w *World) changeRole() {
 func (c *carrier) faultHandover(n int) time.Duration {
 	e, w := c.e, c.e.w
 	started := slices.ContainsFunc(e.rails, func(r *railEnd) bool { return r.steering.handedOver })
-	if w.opt.Handover == 0 || w.calm || started || n >= c.out.Size() || !w.chance(w.opt.Handover) || !w.fault(FaultRole) {
+	if w.opt.Handover == 0 || w.calm || started || n >= c.Out.Size() || !w.chance(w.opt.Handover) || !w.fault(FaultRole) {
 		return 0
 	}
 	c.r.steering.handedOver = true
@@ -70,7 +70,7 @@ func (e *End) steeringCheck() {
 			st.cleared = false
 			continue
 		}
-		g := r.carrier.gen
+		g := r.carrier.Gen
 		if st.gen != g {
 			if st.gen != nil {
 				st.proveBy = g.Lane().BytesOut + 2*sched.ProbeSize
@@ -91,7 +91,7 @@ func (e *End) steeringCheck() {
 
 // probationEnded takes the session's announcement, which must come once, and not early.
 func (c *carrier) probationEnded() {
-	if c.announced || c.gen.Usable() && c.gen.Lane().OnProbation(c.e.now()) {
+	if c.announced || c.Gen.Usable() && c.Gen.Lane().OnProbation(c.e.now()) {
 		c.e.w.violate("%s announces the end of rail %d's probation twice, or too early", c.e, c.r.id)
 	}
 	c.announced = true
@@ -100,7 +100,7 @@ func (c *carrier) probationEnded() {
 // probationCheck requires that a probation which is over has been announced, unless a Tick or an effect is still pending.
 func (c *carrier) probationCheck() {
 	e := c.e
-	if c.gen.Lane().OnProbation(e.now()) {
+	if c.Gen.Lane().OnProbation(e.now()) {
 		c.onProbation = true
 		return
 	}
@@ -110,7 +110,7 @@ func (c *carrier) probationCheck() {
 	}
 }
 
-func (r *railEnd) usable() bool { return r.carrier != nil && r.carrier.gen.Usable() }
+func (r *railEnd) usable() bool { return r.carrier != nil && r.carrier.Gen.Usable() }
 
 // barred reports whether the rail is unused, or must leave all data to a sound one.
 func (r *railEnd) barred() bool {
@@ -118,10 +118,10 @@ func (r *railEnd) barred() bool {
 	unproven := st.gen.Lane().BytesOut < st.proveBy
 	return st.use == session.Unused || slices.ContainsFunc(e.rails, func(o *railEnd) bool {
 		preferred := o.steering.use < st.use || o.steering.use == st.use && unproven
-		if o == r || !preferred || !o.usable() || o.carrier.gen.Lane().OnProbation(e.now()) {
+		if o == r || !preferred || !o.usable() || o.carrier.Gen.Lane().OnProbation(e.now()) {
 			return false
 		}
-		if o.carrier.gen.Lane().Quality().Degraded && st.use < session.Draining && !unproven { // a standby may stand in for it
+		if o.carrier.Gen.Lane().Quality().Degraded && st.use < session.Draining && !unproven { // a standby may stand in for it
 			return false
 		}
 		due := e.s.Deadline() // a late Tick may not have ended that probation yet

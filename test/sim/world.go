@@ -1,21 +1,21 @@
 package main
 
 import (
-	"container/heap"
 	"fmt"
 	"math/rand/v2"
 	"runtime"
 	"runtime/debug"
 	"strings"
 	"time"
+
+	"railyard/internal/support/events"
 )
 
 // World is one simulated run.
 type World struct {
 	opt   Options
 	now   time.Duration
-	queue events
-	seq   uint64
+	queue events.Queue[event]
 	rnd   *rand.Rand
 	trace uint64 // hash over every event and every note
 	steps uint64
@@ -89,30 +89,10 @@ const outOfTime = "out of time"
 
 // event is something that happens later.
 type event struct {
-	at  time.Duration
-	seq uint64
 	tag string
 	// node: it is done by this node's process, if that is alive and running; nil: by the network, a kernel or the world.
 	node *Node
 	fn   func()
-}
-
-// events is a heap by time, then by the order in which they were asked for.
-type events []event
-
-func (q events) Len() int { return len(q) }
-func (q events) Less(i, j int) bool {
-	return q[i].at < q[j].at || (q[i].at == q[j].at && q[i].seq < q[j].seq)
-}
-func (q events) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
-func (q *events) Push(x any)   { *q = append(*q, x.(event)) }
-func (q *events) Pop() any {
-	old := *q
-	last := len(old) - 1
-	e := old[last]
-	old[last] = event{}
-	*q = old[:last]
-	return e
 }
 
 // NewWorld makes the world that the options describe.
@@ -128,13 +108,7 @@ func NewWorld(opt Options) *World {
 
 // After has fn run when d of virtual time has gone by. The tag names the event in the trace.
 func (w *World) After(d time.Duration, tag string, fn func()) {
-	w.push(event{at: w.now + max(d, 0), tag: tag, fn: fn})
-}
-
-func (w *World) push(e event) {
-	w.seq++
-	e.seq = w.seq
-	heap.Push(&w.queue, e)
+	w.queue.Push(w.now+max(d, 0), event{tag: tag, fn: fn})
 }
 
 // ends gives the endpoints in use, in a fixed order.
@@ -152,21 +126,19 @@ func (w *World) ends() []*End {
 
 // Run lets the world go on until time end, or until done says so after an event. It reports whether done did.
 func (w *World) Run(end time.Duration, done func() bool) bool {
-	for len(w.queue) > 0 && w.queue[0].at <= end {
-		e := heap.Pop(&w.queue).(event)
-		w.now = e.at
+	for at, e := range w.queue.Until(end) {
+		w.now = at
 		if n := e.node; n != nil {
 			if n.dead {
 				continue
 			}
 			if n.thaw > w.now {
-				e.at = n.thaw
-				w.push(e)
+				w.queue.Push(n.thaw, e)
 				continue
 			}
 		}
 		w.steps++
-		w.hash(uint64(e.at))
+		w.hash(uint64(at))
 		w.hashText(e.tag)
 		e.fn()
 		if w.steps > maxSteps {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"railyard/internal/support/seeds"
 )
 
 func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
@@ -24,9 +26,8 @@ const (
 func run(args []string, out, errOut io.Writer) int {
 	flags := flag.NewFlagSet("sim", flag.ContinueOnError)
 	flags.SetOutput(errOut)
-	seeds := flags.Uint64("seeds", 500, "how many worlds")
-	from := flags.Uint64("from", 1, "the first seed")
-	limit := flags.Duration("for", 0, "begin no world after this time; 0: no limit")
+	var chosen seeds.Range
+	chosen.Flags(flags, 500)
 	verbose := flags.Bool("v", false, "tell the whole story of the first seed")
 	hunt := flags.Bool("mutants", false, "break each rule on purpose, and see it caught")
 	only := flags.String("only", "", "of the mutants those whose name has this text")
@@ -39,13 +40,13 @@ func run(args []string, out, errOut io.Writer) int {
 	}
 	single := *verbose
 	if *hunt {
-		return huntAll(out, *only, *seeds)
+		return huntAll(out, *only, chosen.Count)
 	}
 	if single {
-		return tell(out, *from)
+		return tell(out, chosen.From)
 	}
 	begun := time.Now()
-	sum, failed := playAll(*from, *seeds, func() bool { return *limit > 0 && time.Since(begun) > *limit })
+	sum, failed := playAll(chosen.From, chosen.Count, func() bool { return chosen.Over(begun) })
 	if failed != nil {
 		fmt.Fprintln(out, strings.Join(failed.story, "\n"))
 		fmt.Fprintf(out, "seed %d: %s\n", failed.seed, failed.text)

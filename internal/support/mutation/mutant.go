@@ -13,10 +13,11 @@ type Mutant struct {
 	Name string
 	// Rule is the rule or guarantee that it breaks, and Bug describes how. Both are only printed.
 	Rule, Bug string
-	// Simulator is the package of the command that must catch it, such as "./test/sim". Args are its further arguments.
-	Simulator string
-	Args      []string
-	Edits     []Edit
+	// Simulator is the package of the command that must catch it, such as "./test/sim". Command is its subcommand, if any, and Args are
+	// its further arguments.
+	Simulator, Command string
+	Args               []string
+	Edits              []Edit
 }
 
 // Edit replaces Old, which must occur exactly once in File, by New. File is relative to the module's root.

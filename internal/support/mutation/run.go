@@ -131,7 +131,7 @@ func (r *Runner) searchOwnBuild(ctx context.Context, root, tmp string, m *Mutant
 func (r *Runner) search(ctx context.Context, m *Mutant, mutated, control variant) Result {
 	res := Result{Mutant: m}
 	for from := uint64(1); from <= r.Seeds; {
-		f, err := r.simulate(ctx, mutated, m.Args, from, r.Seeds-from+1)
+		f, err := r.simulate(ctx, mutated, m, from, r.Seeds-from+1)
 		if f == nil {
 			res.Err = err
 			break
@@ -144,7 +144,7 @@ func (r *Runner) search(ctx context.Context, m *Mutant, mutated, control variant
 			res.Unfinished++
 		default:
 			res.Seed, res.Checker = f.seed, f.checker
-			if f, res.Err = r.simulate(ctx, control, m.Args, res.Seed, 1); f != nil {
+			if f, res.Err = r.simulate(ctx, control, m, res.Seed, 1); f != nil {
 				res.Err = fmt.Errorf("seed %d fails without the mutant as well: %s", res.Seed, f.message)
 			}
 			res.Caught = res.Err == nil
@@ -167,10 +167,11 @@ var (
 )
 
 // simulate runs seeds until one fails. It returns no failure if all pass, or with an error.
-func (r *Runner) simulate(ctx context.Context, v variant, args []string, from, seeds uint64) (*failure, error) {
+func (r *Runner) simulate(ctx context.Context, v variant, m *Mutant, from, seeds uint64) (*failure, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.Timeout)
 	defer cancel()
-	args = append([]string{"--from", strconv.FormatUint(from, 10), "--seeds", strconv.FormatUint(seeds, 10)}, args...)
+	span := []string{"--from", strconv.FormatUint(from, 10), "--seeds", strconv.FormatUint(seeds, 10)}
+	args := slices.Concat(strings.Fields(m.Command), span, m.Args)
 	cmd := exec.CommandContext(ctx, v.binary, args...)
 	// Other mutants use the other processors.
 	cmd.Env = append(os.Environ(), switchVariable+"="+strconv.Itoa(v.active), "GOMAXPROCS=1")

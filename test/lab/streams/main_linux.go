@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"railyard/internal/support/mutation"
+	"railyard/internal/support/seeds"
 	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
 )
@@ -19,8 +20,8 @@ import (
 func main() {
 	nodeproc.Serve(serve)
 	length := flag.Duration("time", 10*time.Second, "length of each seed")
-	from := flag.Uint64("from", 1, "the first seed")
-	seeds := flag.Uint64("seeds", 4, "how many seeds to run")
+	var chosen seeds.Range
+	chosen.Flags(flag.CommandLine, 4)
 	list := flag.String("streams", "1,8,512", "the numbers of concurrent streams")
 	mutate := flag.Bool("mutants", false, "check that deliberate bugs are caught")
 	flag.Parse()
@@ -36,13 +37,13 @@ func main() {
 		}
 		counts = append(counts, n)
 	}
-	if *length <= 0 || *seeds == 0 {
-		log.Fatal("--time and --seeds must be positive")
+	if *length <= 0 {
+		log.Fatal("--time must be positive")
 	}
 	if err := lab.Enter(); err != nil {
 		log.Fatal(err)
 	}
-	for seed := *from; seed < *from+*seeds; seed++ {
+	for seed := range chosen.All() {
 		errs := make([]error, len(counts))
 		var runs sync.WaitGroup
 		for i, streams := range counts {

@@ -3,13 +3,16 @@ package main
 import (
 	"flag"
 	"fmt"
+	"iter"
 	"log"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"railyard/internal/support/seeds"
 	"railyard/test/internal/earlier"
 	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
@@ -17,11 +20,12 @@ import (
 
 func main() {
 	nodeproc.Serve(startNode)
-	from, seeds := flag.Uint64("from", 1, "first seed"), flag.Uint64("seeds", 10, "number of seeds")
+	var chosen seeds.Range
+	chosen.Flags(flag.CommandLine, 10)
 	parallel, verbose := flag.Int("parallel", 10, "seeds that run at once"), flag.Bool("v", false, "print the trace of every seed")
 	only := flag.String("only", "", "run only these seeds, separated by commas")
 	earlier.ParseFlags("test/lab/topology")
-	list, err := seedList(*from, *seeds, *only)
+	list, err := seedList(&chosen, *only)
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -29,8 +33,9 @@ func main() {
 		log.Fatal(err)
 	}
 	var total tally
-	failed := 0
+	count, failed := 0, 0
 	playAll(list, *parallel, func(r *run, err error) {
+		count++
 		total.add(r.tally)
 		if err != nil || *verbose {
 			fmt.Print(r.trace.String())
@@ -42,19 +47,17 @@ func main() {
 			fmt.Printf("ok %v: longest stall %v\n", r.spec, r.tally.worst.Round(time.Millisecond))
 		}
 	})
-	fmt.Printf("%d seeds, %d failed\n%v\n", len(list), failed, total)
+	fmt.Printf("%d seeds, %d failed\n%v\n", count, failed, total)
 	if failed > 0 {
 		os.Exit(1)
 	}
 }
 
-func seedList(from, count uint64, only string) (list []uint64, err error) {
+func seedList(chosen *seeds.Range, only string) (iter.Seq[uint64], error) {
 	if only == "" {
-		for i := range count {
-			list = append(list, from+i)
-		}
-		return list, nil
+		return chosen.All(), nil
 	}
+	var list []uint64
 	for text := range strings.SplitSeq(only, ",") {
 		seed, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
@@ -62,20 +65,20 @@ func seedList(from, count uint64, only string) (list []uint64, err error) {
 		}
 		list = append(list, seed)
 	}
-	return list, nil
+	return slices.Values(list), nil
 }
 
 // startGap spreads the starts of the first seeds, which take more CPU than the rest of a run.
 const startGap = 400 * time.Millisecond
 
 // playAll runs seeds side by side, and calls done for one at a time.
-func playAll(list []uint64, parallel int, done func(*run, error)) {
+func playAll(list iter.Seq[uint64], parallel int, done func(*run, error)) {
 	var group sync.WaitGroup
 	var mu sync.Mutex
-	seeds := make(chan uint64)
+	next := make(chan uint64)
 	for range max(parallel, 1) {
 		group.Go(func() {
-			for seed := range seeds {
+			for seed := range next {
 				r := newRun(generate(seed))
 				err := r.play(r.script)
 				mu.Lock()
@@ -84,11 +87,11 @@ func playAll(list []uint64, parallel int, done func(*run, error)) {
 			}
 		})
 	}
-	for _, seed := range list {
-		seeds <- seed
+	for seed := range list {
+		next <- seed
 		time.Sleep(startGap)
 	}
-	close(seeds)
+	close(next)
 	group.Wait()
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -41,7 +42,7 @@ func TestSeeds(t *testing.T) {
 	if os.Getenv("RAILYARD_FULL") == "1" {
 		seeds = []uint64{2, 3, 5, 8, 9, 11, 31}
 	}
-	playAll(seeds, len(seeds), func(r *run, err error) { assert.NoError(t, err, "%v\n%v", r.spec, &r.trace) })
+	playAll(slices.Values(seeds), len(seeds), func(r *run, err error) { assert.NoError(t, err, "%v\n%v", r.spec, &r.trace) })
 }
 
 // two returns a site of two hosts that are alike.

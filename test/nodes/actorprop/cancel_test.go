@@ -25,11 +25,9 @@ import (
 // No other context ends, and nothing is left behind.
 func TestCancels(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)
-	began, seed := time.Now(), *first
-	for ; seed < *first+*seeds || time.Since(began) < *duration/4; seed++ {
+	for seed := range chosen.All() {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) { bubble.Test(t, func(t *testing.T) { runCancels(t, seed) }) })
 	}
-	t.Logf("%d seeds", seed-*first)
 }
 
 // errandWork is how long an errand's handler works unless its context ends. It outlasts a session with a lost caller.

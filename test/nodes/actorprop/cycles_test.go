@@ -30,13 +30,11 @@ const (
 // TestAwaitCycles checks that jobs end although their Awaits wait for later messages to actors that have Awaits open.
 func TestAwaitCycles(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)
-	began, seed := time.Now(), *first
-	for ; seed < *first+*seeds || time.Since(began) < *duration/4; seed++ {
+	for seed := range chosen.All() {
 		hung := time.AfterFunc(2*time.Minute, func() { panic(fmt.Sprintf("VIOLATION: seed %d does not end", seed)) })
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) { bubble.Test(t, func(t *testing.T) { runCycles(t, seed) }) })
 		hung.Stop()
 	}
-	t.Logf("%d seeds", seed-*first)
 }
 
 // cycles is one seed's run. Each job is a message that visits a list of stations. Each of these passes it on in an Await, which stays open

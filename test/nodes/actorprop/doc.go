@@ -1,7 +1,7 @@
 // Command actorprop holds the property test of package actors: random programs at the public API, on package actorstest, in virtual time.
 //
 //	go test -run . ./test/nodes/actorprop                        # 10 seeds
-//	go test -run . ./test/nodes/actorprop -first 1 -seeds 2000   # or -for 30s
+//	go test -run . ./test/nodes/actorprop -seeds 2000   # with -for 30s, each test stops after that time
 //	go run ./test/nodes/actorprop [NAME...]               # undoes one fix at a time, and expects the test to fail
 //
 // A seed fixes the program and its faults, but not the Go scheduler: repeat a failing seed with -count.

@@ -22,7 +22,7 @@ import (
 // TestDocuments sends messages that take time to decode among small ones and calls, while rails fail and the server restarts.
 func TestDocuments(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)
-	for seed := *first; seed < *first+*seeds; seed++ {
+	for seed := range chosen.All() {
 		hung := time.AfterFunc(2*time.Minute, func() { panic(fmt.Sprintf("VIOLATION: seed %d does not end", seed)) })
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) { bubble.Test(t, func(t *testing.T) { runDocuments(t, seed) }) })
 		hung.Stop()

@@ -26,13 +26,11 @@ import (
 // They live on node 1.
 func TestLives(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)
-	began, seed := time.Now(), *first
-	for ; seed < *first+*seeds || time.Since(began) < *duration/4; seed++ {
+	for seed := range chosen.All() {
 		hung := time.AfterFunc(2*time.Minute, func() { panic(fmt.Sprintf("VIOLATION: seed %d does not end", seed)) })
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) { bubble.Test(t, func(t *testing.T) { runLives(t, seed) }) })
 		hung.Stop()
 	}
-	t.Logf("%d seeds", seed-*first)
 }
 
 func runLives(t *testing.T, seed uint64) {

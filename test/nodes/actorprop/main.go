@@ -93,7 +93,7 @@ func findViolation(test string, mutant int) (string, error) {
 	first := 1
 	for _, last := range []int{5, 20, 80, 300} {
 		cmd := exec.Command(test, "-test.failfast", "-test.timeout=10m", "-test.run=.", "-test.skip=^TestMutantsMatchTheSource$",
-			"-first", strconv.Itoa(first), "-seeds", strconv.Itoa(last-first+1))
+			"-from", strconv.Itoa(first), "-seeds", strconv.Itoa(last-first+1))
 		cmd.Env = mutation.Environment(mutant)
 		out, _ = cmd.CombinedOutput()
 		if found := violation.Find(out); found != nil {

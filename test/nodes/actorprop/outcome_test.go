@@ -25,13 +25,11 @@ import (
 // TestOutcomes checks that each call ends with the right class, soon after its outcome is settled. Every call could wait for an hour.
 func TestOutcomes(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)
-	began, seed := time.Now(), *first
-	for ; seed < *first+*seeds || time.Since(began) < *duration/4; seed++ {
+	for seed := range chosen.All() {
 		hung := time.AfterFunc(2*time.Minute, func() { panic(fmt.Sprintf("VIOLATION: seed %d does not end", seed)) })
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) { bubble.Test(t, func(t *testing.T) { runOutcomes(t, seed) }) })
 		hung.Stop()
 	}
-	t.Logf("%d seeds", seed-*first)
 }
 
 // trial is one seed's run. Only the test's goroutine uses rng and names.

@@ -19,15 +19,15 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/seeds"
 	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
-var (
-	first    = flag.Uint64("first", 1, "the first seed")
-	seeds    = flag.Uint64("seeds", 10, "how many seeds to run")
-	duration = flag.Duration("for", 0, "keep running further seeds for this long")
-)
+// chosen applies to each test by itself.
+var chosen seeds.Range
+
+func init() { chosen.Flags(flag.CommandLine, 10) }
 
 const (
 	nodes       = 3
@@ -40,14 +40,12 @@ const (
 
 func TestPrograms(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)
-	began, seed := time.Now(), *first
-	for ; seed < *first+*seeds || time.Since(began) < *duration; seed++ {
+	for seed := range chosen.All() {
 		// Real time: a goroutine that spins keeps virtual time from passing.
 		hung := time.AfterFunc(2*time.Minute, func() { panic(fmt.Sprintf("VIOLATION: seed %d does not end", seed)) })
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) { bubble.Test(t, func(t *testing.T) { run(t, seed) }) })
 		hung.Stop()
 	}
-	t.Logf("%d seeds", seed-*first)
 }
 
 // program is one seed's run. Only the test's goroutine uses rng, lives, targets, parents, endpoints and down.

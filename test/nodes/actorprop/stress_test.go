@@ -56,7 +56,7 @@ func TestStress(t *testing.T) {
 	var callers sync.WaitGroup
 	for i := range 12 {
 		callers.Go(func() {
-			for rng := rand.New(rand.NewPCG(*first, uint64(i))); ctx.Err() == nil; {
+			for rng := rand.New(rand.NewPCG(chosen.From, uint64(i))); ctx.Err() == nil; {
 				s.call(rng)
 			}
 		})
@@ -80,7 +80,7 @@ func (s *stress) round(ctx context.Context, number uint64) {
 	var owners sync.WaitGroup
 	for i := range 2 * slots {
 		owners.Go(func() {
-			for rng := rand.New(rand.NewPCG(*first+number, uint64(i))); ctx.Err() == nil; s.spawns.Add(1) {
+			for rng := rand.New(rand.NewPCG(chosen.From+number, uint64(i))); ctx.Err() == nil; s.spawns.Add(1) {
 				s.occupy(rng, s.cluster.Node(1+i%2), i/2)
 			}
 		})

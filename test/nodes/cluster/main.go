@@ -37,11 +37,12 @@ import (
 	"testing"
 
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/seeds"
 )
 
 func main() {
-	from := flag.Uint64("from", 1, "the first seed")
-	seeds := flag.Uint64("seeds", 100, "how many seeds to run")
+	var chosen seeds.Range
+	chosen.Flags(flag.CommandLine, 100)
 	name := flag.String("profile", "",
 		`"planned", "busy", "outages", "cuts", "leaves" or "restart" runs only such episodes; `+
 			`"polling", "site", "scaling", "shifts", "moves" and "deadlines" change the world`)
@@ -63,7 +64,9 @@ func main() {
 	debug.SetGCPercent(400)
 	run := func(t *testing.T) {
 		all := totals{faults: make(map[string]int)}
-		for seed := *from; seed < *from+*seeds; seed++ {
+		count := 0
+		for seed := range chosen.All() {
+			count++
 			bubble.Test(t, func(t *testing.T) {
 				w := newWorld(seed, &all)
 				w.disthash = *disthash
@@ -78,7 +81,7 @@ func main() {
 				}
 			})
 		}
-		fmt.Printf("%d seeds passed: %s\n", *seeds, &all)
+		fmt.Printf("%d seeds passed: %s\n", count, &all)
 	}
 	if *members > 0 {
 		run = func(t *testing.T) { bubble.Test(t, func(t *testing.T) { measure(t, *members) }) }

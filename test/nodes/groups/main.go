@@ -17,11 +17,13 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"railyard/internal/support/seeds"
 )
 
 func main() {
-	from := flag.Uint64("from", 1, "the first seed")
-	seeds := flag.Uint64("seeds", 100, "how many seeds to run")
+	var chosen seeds.Range
+	chosen.Flags(flag.CommandLine, 100)
 	speed := flag.String("speed", "", "run no seeds, but the speed checks that match this regular expression")
 	size := flag.Int("size", 64<<20, "the bytes of a speed check's broadcast")
 	roundTrip := flag.Duration("rtt", labRoundTrip, "the round trip of a speed check's links")
@@ -33,13 +35,15 @@ func main() {
 	}
 	run := func(t *testing.T) {
 		debug.SetGCPercent(600) // a seed keeps little, but allocates 60 MB
-		for seed := *from; seed < *from+*seeds; seed++ {
+		count := 0
+		for seed := range chosen.All() {
+			count++
 			runSeed(t, seed, func(problem, trace string) {
 				fmt.Printf("%sseed %d: %s\n", trace, seed, problem)
 				os.Exit(1)
 			})
 		}
-		fmt.Printf("%d seeds passed: %s\n", *seeds, coverage.String())
+		fmt.Printf("%d seeds passed: %s\n", count, coverage.String())
 	}
 	if *speed != "" {
 		run = func(t *testing.T) {

@@ -9,13 +9,14 @@ import (
 	"slices"
 	"time"
 
+	"railyard/internal/support/seeds"
 	"railyard/test/nodes/releases/internal/judge"
 	"railyard/test/nodes/releases/internal/program"
 	"railyard/test/nodes/releases/internal/world"
 )
 
 type options struct {
-	from, seeds    uint64
+	seeds          seeds.Range
 	subject, dir   string
 	table, against string
 	releases       string
@@ -26,8 +27,7 @@ type options struct {
 
 func main() {
 	var o options
-	flag.Uint64Var(&o.from, "from", 1, "first seed")
-	flag.Uint64Var(&o.seeds, "seeds", 40, "number of seeds")
+	o.seeds.Flags(flag.CommandLine, 40)
 	flag.StringVar(&o.subject, "subject", tree, "the release to judge, beside those before it")
 	flag.StringVar(&o.releases, "releases", "", "the earlier releases that are peers and yardsticks, separated by commas (default all)")
 	flag.StringVar(&o.dir, "dir", "", "keep the linked releases here, so that the next call starts sooner; calls must not overlap")
@@ -38,7 +38,7 @@ func main() {
 	flag.BoolVar(&o.verbose, "v", false, "print every program, and what came of it")
 	flag.BoolVar(&o.trace, "trace", false, "print every event of the subject's runs on standard error")
 	flag.Parse()
-	if flag.NArg() > 0 || o.repeat < 1 || o.seeds < 1 || (o.against != "" || o.short) && o.table == "" {
+	if flag.NArg() > 0 || o.repeat < 1 || (o.against != "" || o.short) && o.table == "" {
 		flag.Usage()
 		os.Exit(2)
 	}
@@ -68,8 +68,8 @@ func (o options) programs() (list []*program.Program, noun string, err error) {
 		list, err = cells(o.table, o.short)
 		return list, "cells", err
 	}
-	for i := range o.seeds {
-		list = append(list, program.Generate(o.from+i))
+	for seed := range o.seeds.All() {
+		list = append(list, program.Generate(seed))
 	}
 	return list, "seeds", nil
 }
@@ -94,7 +94,12 @@ func check(o options) error {
 	if o.table != "" {
 		printRow("", judge.Heading)
 	}
-	for _, p := range programs {
+	began := time.Now()
+	for i, p := range programs {
+		if i > 0 && o.seeds.Over(began) {
+			programs = programs[:i]
+			break
+		}
 		if err := b.try(p); err != nil {
 			return err
 		}

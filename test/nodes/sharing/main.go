@@ -19,6 +19,8 @@ import (
 	"log"
 	"testing"
 	"testing/synctest"
+
+	"railyard/internal/support/seeds"
 )
 
 // experiment is a run on a site of its own.
@@ -41,8 +43,8 @@ func experiments(seed uint64, only string) []experiment {
 }
 
 func main() {
-	from := flag.Uint64("from", 1, "the first seed")
-	seeds := flag.Uint64("seeds", 100, "how many seeds to run")
+	var chosen seeds.Range
+	chosen.Flags(flag.CommandLine, 100)
 	verbose := flag.Bool("v", false, "print the figures of each seed, and go on after a failure")
 	only := flag.String("only", "", "run only this experiment: pair, mix or small")
 	testing.Init()
@@ -51,8 +53,12 @@ func main() {
 		log.Fatal("sharing: invalid arguments; see --help")
 	}
 	run := func(t *testing.T) {
-		failed := 0
-		for seed := *from; seed < *from+*seeds && (failed == 0 || *verbose); seed++ {
+		failed, count := 0, 0
+		for seed := range chosen.All() {
+			if failed > 0 && !*verbose {
+				break
+			}
+			count++
 			for _, c := range experiments(seed, *only) {
 				var measured, problem string
 				synctest.Test(t, func(t *testing.T) { measured, problem = c.check(t) })
@@ -67,7 +73,7 @@ func main() {
 		if failed > 0 {
 			t.Fatalf("%d experiments failed", failed)
 		}
-		fmt.Printf("%d seeds passed\n", *seeds)
+		fmt.Printf("%d seeds passed\n", count)
 	}
 	testing.Main(nil, []testing.InternalTest{{Name: "sharing", F: run}}, nil, nil)
 }

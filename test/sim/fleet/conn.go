@@ -1,4 +1,4 @@
-package main
+package fleet
 
 import (
 	"bytes"
@@ -7,21 +7,18 @@ import (
 	"time"
 
 	"railyard/endpoint/railset"
-	"railyard/endpoint/railset/vitals"
 	"railyard/endpoint/session"
-	"railyard/rail"
 	"railyard/rma"
+	"railyard/test/sim/internal/driver"
 	"railyard/wire"
 )
 
 // conn moves the bytes of one generation between its session and its socket, and runs its failure detector.
 type conn struct {
+	driver.Conn
 	e          *endpoint
 	rail       *railActor
 	socket     *socket
-	gen        *session.Generation
-	health     *rail.Health
-	suspect    bool
 	attachedAt time.Duration
 	// checks counts the health checks. A timer that was set before the latest one is stale.
 	checks int
@@ -51,11 +48,9 @@ func (e *endpoint) call(f func()) {
 	if err := e.session.Closed(); err != nil && !e.ended {
 		e.w.fail("sessions", "%s has closed itself: %v", e, err)
 	}
-	if at := e.session.Deadline(); at != 0 && (e.tickAt == 0 || at < e.tickAt) {
-		e.tickAt = at
+	if at := e.session.Deadline(); e.alarm.Set(at) {
 		e.after(at-e.w.now, func() {
-			if e.tickAt == at {
-				e.tickAt = 0
+			if e.alarm.Ring(at) {
 				e.call(func() { e.session.Tick(e.w.now) })
 			}
 		})
@@ -88,7 +83,7 @@ func (e *endpoint) apply(effect session.Effect) {
 	case session.Overdue:
 		for _, c := range e.conns {
 			e.after(0, func() {
-				c.health.Urge()
+				c.Health.Urge()
 				c.beat()
 			})
 		}
@@ -99,50 +94,43 @@ func (e *endpoint) apply(effect session.Effect) {
 }
 
 func (c *conn) write() {
-	var out rma.Gather
 	c.e.call(func() {
-		for c.gen.Fill(c.e.w.now, &out) {
-			data := chunk{bytes: bytes.Join(out.Bufs, nil)}
-			if hasAppData(data.bytes) {
-				data.avoidable = checkRoles(c)
-			}
-			if err := c.gen.Wrote(c.e.w.now, &out, len(data.bytes)); err != nil {
+		for planned, err := true, error(nil); planned; {
+			if planned, err = c.Write(c.e.w.now, c.send); err != nil {
 				c.e.w.fail("sessions", "%s cannot write: %v", c, err)
 			}
-			far := c.socket.peer
-			c.socket.send(func() {
-				if far.conn == nil {
-					far.early = append(far.early, data)
-				} else {
-					far.conn.read(data)
-				}
-			})
 		}
 	})
 }
 
+func (c *conn) send(out *rma.Gather) int {
+	data := chunk{bytes: bytes.Join(out.Bufs, nil)}
+	if hasAppData(data.bytes) {
+		data.avoidable = checkRoles(c)
+	}
+	far := c.socket.peer
+	c.socket.send(func() {
+		if far.conn == nil {
+			far.early = append(far.early, data)
+		} else {
+			far.conn.read(data)
+		}
+	})
+	return len(data.bytes)
+}
+
 func (c *conn) read(data chunk) {
 	e, now := c.e, c.e.w.now
-	for b := data.bytes; len(b) > 0 && !c.gen.Fenced() && e.w.violation == nil; {
+	for b := data.bytes; len(b) > 0 && !c.Gen.Fenced() && e.w.violation == nil; {
 		checkDrainedNICsAreIdle(c, data)
 		e.call(func() {
-			var in rma.Scatter
-			if c.gen.Want(now, &in) != nil {
+			if c.Want(now) != nil {
 				b = nil
 				return
 			}
-			n := 0
-			for buffer := range in.Buffers() {
-				n += copy(buffer, b[n:])
-			}
+			n, _ := c.Receive(func(in *rma.Scatter) int { return in.Spread(b) })
 			b = b[n:]
-			deliveries, err := c.gen.Got(now, &in, n)
-			for ; len(deliveries) > 0; deliveries, err = c.gen.Delivered(now) {
-				for i := range deliveries {
-					e.deliver(&deliveries[i])
-				}
-			}
-			if err != nil {
+			if err := c.Deliver(now, n, e.deliver); err != nil {
 				e.w.fail("sessions", "%s refuses what it reads: %v", c, err)
 			}
 		})
@@ -152,23 +140,14 @@ func (c *conn) read(data chunk) {
 // beat runs the failure detector, as the rail actor does.
 func (c *conn) beat() {
 	e, now := c.e, c.e.w.now
-	if c.gen.Fenced() {
+	if c.Gen.Fenced() {
 		return
 	}
-	a := c.health.Assess(now, vitals.Of(e.session, c.gen, e.published, now))
+	a := c.Health.Assess(now, c.Vitals(now, e.published))
 	e.call(func() {
-		if a.SendBeat {
-			e.session.Beat(now, c.gen)
-		}
-		switch {
-		case a.Verdict == rail.Unhealthy && !c.suspect:
-			c.suspect = true
-			e.session.Suspect(now, c.gen, a.Cause)
+		if c.Obey(now, a) && c.Suspect {
 			e.post(railset.LaneFailed{Rail: c.rail.id, Cause: a.Cause})
 			e.post(railset.LanesChanged{})
-		case a.Verdict == rail.Healthy && c.suspect:
-			c.suspect = false
-			e.session.Trust(now, c.gen)
 		}
 	})
 	c.checks++

@@ -1,4 +1,4 @@
-package main
+package fleet
 
 import (
 	"crypto/sha256"
@@ -41,7 +41,7 @@ func TestSeedReplaysTheSameRun(t *testing.T) {
 func TestBadArgumentsAreRefused(t *testing.T) {
 	for _, args := range [][]string{{"--seeds", "0"}, {"--seeds", "x"}, {"17"}} {
 		var out strings.Builder
-		require.Equal(t, 2, run(args, &out), args)
+		require.Equal(t, 2, Main(args, &out), args)
 		require.NotEmpty(t, out.String())
 	}
 }

@@ -1,12 +1,12 @@
-package main
+package fleet
 
 import (
 	"time"
 
 	"railyard/endpoint/railset"
-	"railyard/endpoint/session"
 	"railyard/rail"
 	"railyard/supervision"
+	"railyard/test/sim/internal/driver"
 	"railyard/wire"
 )
 
@@ -31,7 +31,7 @@ func (r *railActor) receive(message any) {
 		if m.Up {
 			r.dial()
 		} else if r.conn != nil {
-			r.conn.health.Accuse(r.e.w.now)
+			r.conn.Health.Accuse(r.e.w.now)
 		}
 	case *rail.Accepted:
 		s := r.e.accepted[m]
@@ -46,7 +46,7 @@ func (r *railActor) stop() {
 		r.dialing.close()
 	}
 	if c := r.conn; c != nil {
-		r.e.call(func() { r.e.session.Lost(r.e.w.now, c.gen, rail.ErrStopped) })
+		r.e.call(func() { r.e.session.Lost(r.e.w.now, c.Gen, rail.ErrStopped) })
 	}
 }
 
@@ -95,31 +95,29 @@ func (r *railActor) failed(g wire.Generation, carried bool, cause error) {
 func (r *railActor) lost(c *conn, cause error) {
 	if r.conn == c {
 		r.conn = nil
-		r.failed(c.gen.ID, true, cause)
+		r.failed(c.Gen.ID, true, cause)
 	}
 }
 
 // attach makes a socket the rail's connection, and reports whether the session has taken it.
 func (r *railActor) attach(s *socket, g wire.Generation) bool {
 	e := r.e
-	c := &conn{e: e, rail: r, socket: s, attachedAt: e.w.now, health: rail.NewHealth(rail.HealthConfig{}, e.w.now)}
+	c := &conn{e: e, rail: r, socket: s, attachedAt: e.w.now}
 	e.call(func() {
 		if s.closed {
 			return
 		}
-		health := rail.HealthConfig{}.WithDefaults()
-		terms := session.Terms{Beat: health.Beat, IdleBeat: health.IdleBeat}
-		if c.gen = e.session.Lane(r.id).AttachUnder(e.w.now, g, c, terms); c.gen != nil {
+		if c.Attach(e.w.now, e.session, r.id, g, c, driver.Beating()) {
 			r.conn, r.failures, s.conn, e.conns = c, 0, c, append(e.conns, c)
 		}
 	})
-	if c.gen == nil {
+	if c.Gen == nil {
 		s.close()
 		return false
 	}
 	e.w.tally["connections"]++
 	e.w.logf("%s: generation %d is attached", c, g)
-	s.onReset = func() { e.call(func() { e.session.Lost(e.w.now, c.gen, errReset) }) }
+	s.onReset = func() { e.call(func() { e.session.Lost(e.w.now, c.Gen, errReset) }) }
 	e.post(railset.RailJoined{Rail: r.id})
 	for _, data := range s.early {
 		c.read(data)

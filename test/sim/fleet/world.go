@@ -1,7 +1,6 @@
-package main
+package fleet
 
 import (
-	"container/heap"
 	"fmt"
 	"io"
 	"maps"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
+	"railyard/internal/support/events"
 )
 
 // world is one run: the clock, the source of all randomness, and the nodes.
@@ -20,10 +20,9 @@ type world struct {
 	// drainedInCalm is the NIC that is drained while nothing else is wrong.
 	drainedInCalm *nic
 
-	rng    *rand.Rand
-	now    time.Duration
-	queue  queue
-	serial uint64
+	rng   *rand.Rand
+	now   time.Duration
+	queue events.Queue[func()]
 
 	nodes []*node
 	// routed says that NICs in different subnets reach each other. Otherwise only those in the same subnet do.
@@ -89,18 +88,17 @@ func (w *world) between(low, high time.Duration) time.Duration {
 func pick[T any](w *world, list []T) T { return list[w.rng.IntN(len(list))] }
 
 // after schedules f. Calls that are due at the same time run in the order in which they were scheduled.
-func (w *world) after(d time.Duration, f func()) {
-	w.serial++
-	heap.Push(&w.queue, call{at: w.now + max(d, 0), serial: w.serial, f: f})
-}
+func (w *world) after(d time.Duration, f func()) { w.queue.Push(w.now+max(d, 0), f) }
 
 // pass runs the world for some time, or until a checker fails.
 func (w *world) pass(d time.Duration) {
 	until := w.now + d
-	for w.violation == nil && len(w.queue) > 0 && w.queue[0].at <= until {
-		next := heap.Pop(&w.queue).(call)
-		w.now = next.at
-		next.f()
+	for at, f := range w.queue.Until(until) {
+		if w.violation != nil {
+			break
+		}
+		w.now = at
+		f()
 	}
 	w.now = until
 }
@@ -116,29 +114,6 @@ func (w *world) await(checker string, limit time.Duration, problem func() error)
 			w.fail(checker, "after %s: %v", limit, err)
 		}
 	}
-}
-
-type call struct {
-	at     time.Duration
-	serial uint64
-	f      func()
-}
-
-// queue is a heap of calls, the earliest first.
-type queue []call
-
-func (q queue) Len() int      { return len(q) }
-func (q queue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
-func (q *queue) Push(x any)   { *q = append(*q, x.(call)) }
-
-func (q queue) Less(i, j int) bool {
-	return q[i].at < q[j].at || q[i].at == q[j].at && q[i].serial < q[j].serial
-}
-
-func (q *queue) Pop() any {
-	last := (*q)[len(*q)-1]
-	*q = (*q)[:len(*q)-1]
-	return last
 }
 
 // readBuffers lets all sessions share their large read buffers.

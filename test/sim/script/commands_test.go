@@ -192,7 +192,7 @@ func (c call) moved(n int, how string) { c.w.say("%s %s", size(n), how) }
 
 func (c call) planned() int {
 	if l := c.link(0); l.fill() {
-		return l.gather.Size()
+		return l.Out.Size()
 	}
 	return 0
 }
@@ -300,13 +300,13 @@ func cmdTick(w *world, c call) {
 
 func cmdSuspect(w *world, c call) {
 	l := c.link(0)
-	l.e.s.Suspect(w.now, l.gen, fmt.Errorf("the page says so"))
+	l.e.s.Suspect(w.now, l.Gen, fmt.Errorf("the page says so"))
 	l.e.pump()
 }
 
 func cmdTrust(w *world, c call) {
 	l := c.link(0)
-	l.e.s.Trust(w.now, l.gen)
+	l.e.s.Trust(w.now, l.Gen)
 	l.e.pump()
 }
 
@@ -316,7 +316,7 @@ func cmdHome(w *world, c call) {
 	for _, use := range []session.Use{session.Draining, session.Active} {
 		for _, other := range l.e.links {
 			if other != nil && other != l {
-				other.gen.Lane().SetUse(w.now, use)
+				other.Gen.Lane().SetUse(w.now, use)
 			}
 		}
 	}
@@ -325,7 +325,7 @@ func cmdHome(w *world, c call) {
 
 func cmdBeat(w *world, c call) {
 	l := c.link(0)
-	l.e.s.Beat(w.now, l.gen)
+	l.e.s.Beat(w.now, l.Gen)
 	l.e.pump()
 }
 
@@ -437,7 +437,7 @@ func cmdRates(_ *world, c call) {
 	e := c.end(0)
 	for _, l := range e.links {
 		if l != nil {
-			e.say("rail %d: %.0f MiB/s", l.rail, l.gen.Lane().Rate/(1<<20))
+			e.say("rail %d: %.0f MiB/s", l.rail, l.Gen.Lane().Rate/(1<<20))
 		}
 	}
 }

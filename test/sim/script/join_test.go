@@ -2,7 +2,6 @@ package script
 
 import (
 	"railyard/endpoint/session"
-	"railyard/rail"
 	"railyard/wire"
 )
 
@@ -109,12 +108,11 @@ func (w *world) joined(id int) *join {
 
 // attach opens the generation at one end. False: it is over already.
 func (j *join) attach(e *end, in, out *pipe) bool {
-	l := &link{e: e, rail: j.rail, in: in, out: out, pulse: rail.NewHealth(rail.HealthConfig{}, e.w.now)}
+	l := &link{e: e, rail: j.rail, in: in, out: out}
 	if !e.w.probation {
 		e.s.Lane(j.rail).Reset()
 	}
-	l.gen = e.s.Lane(j.rail).AttachUnder(e.w.now, j.gen, l, e.w.terms)
-	if l.gen == nil {
+	if !l.Attach(e.w.now, e.s, j.rail, j.gen, l, e.w.terms) {
 		e.say("does not take generation %d of rail %d any more", j.gen, j.rail)
 		e.pump()
 		return false

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
-	"railyard/rail"
 	"railyard/rma"
+	"railyard/test/sim/internal/driver"
 	"railyard/wire"
 )
 
@@ -35,26 +35,23 @@ type pipe struct {
 
 // link is one end of one connection, that is of one generation: a writer and a reader, each moved by hand.
 type link struct {
+	driver.Conn
 	e       *end
 	rail    wire.RailID
-	gen     *session.Generation
 	in, out *pipe
 	dead    bool // nothing is written or read here any more; what the pipes hold may still reach the other end
 
 	token   bool
-	gather  rma.Gather
 	writing bool
-	scatter rma.Scatter
 	reading bool
 	asleep  bool // nothing was there at the last read
 
-	pulse  *rail.Health
 	lookAt time.Duration
 }
 
 func linkOf(g *session.Generation) *link { return g.User.(*link) }
 
-func (l *link) String() string { return fmt.Sprintf("rail %d gen %d", l.rail, l.gen.ID) }
+func (l *link) String() string { return fmt.Sprintf("rail %d gen %d", l.rail, l.Gen.ID) }
 
 // way is the direction in which the link writes.
 func (l *link) way() int {
@@ -69,31 +66,30 @@ func (l *link) fill() bool {
 	if l.dead || !l.token || l.writing {
 		return false
 	}
-	if l.gen.Dispatch() {
+	if l.Gen.Dispatch() {
 		l.e.pump()
 	}
-	l.writing = l.gen.Fill(l.e.w.now, &l.gather)
+	l.writing = l.Plan(l.e.w.now)
 	if !l.writing {
 		l.token = false
 	}
 	l.e.pump()
-	l.gather.Seal()
 	return l.writing
 }
 
 // wrote closes the bracket after a socket call that took at most limit bytes; 0: it took none.
 func (l *link) wrote(limit int) int {
 	limit = min(limit, l.out.room-len(l.out.bytes))
-	n := 0
-	l.gather.Acquire()
-	for _, b := range l.gather.Bufs {
-		take := min(len(b), limit-n)
-		l.out.bytes = append(l.out.bytes, b[:take]...)
-		n += take
-	}
-	l.gather.Release()
+	n, _ := l.Send(func(out *rma.Gather) (n int) {
+		for _, b := range out.Bufs {
+			take := min(len(b), limit-n)
+			l.out.bytes = append(l.out.bytes, b[:take]...)
+			n += take
+		}
+		return n
+	})
 	l.writing = false
-	err := l.gen.Wrote(l.e.w.now, &l.gather, n)
+	err := l.Wrote(l.e.w.now, n)
 	l.e.pump()
 	if err != nil {
 		l.lost(err)
@@ -114,7 +110,7 @@ func (l *link) want() bool {
 	if l.dead || l.reading {
 		return false
 	}
-	err := l.gen.Want(l.e.w.now, &l.scatter)
+	err := l.Want(l.e.w.now)
 	l.e.pump()
 	if err != nil {
 		l.lost(err)
@@ -140,24 +136,15 @@ func (l *link) readable() int {
 // got closes the bracket after a socket call that gave at most limit bytes, and delivers what has come.
 func (l *link) got(limit int) int {
 	w := l.e.w
-	n := 0
-	if l.scatter.Acquire() {
-		n = l.scatter.Spread(l.in.bytes[:min(len(l.in.bytes), limit)])
-		l.in.bytes = l.in.bytes[n:]
-		l.scatter.Release()
-	}
-	l.scatter.Tally(n)
+	n, _ := l.Receive(func(in *rma.Scatter) int { return in.Spread(l.in.bytes[:min(len(l.in.bytes), limit)]) })
+	l.in.bytes = l.in.bytes[n:]
 	w.rail(l.rail).left[1-l.way()] -= n
 	l.reading = false
-	ds, err := l.gen.Got(w.now, &l.scatter, n)
-	l.e.pump()
-	for len(ds) > 0 {
-		for i := range ds {
-			l.e.deliver(&ds[i])
-		}
-		ds, err = l.gen.Delivered(w.now)
+	err := l.Deliver(w.now, n, func(d *session.Delivery) {
 		l.e.pump()
-	}
+		l.e.deliver(d)
+	})
+	l.e.pump()
 	if err != nil {
 		l.e.say("what came on %s is refused: %v", l, err)
 		l.lost(err)
@@ -178,7 +165,7 @@ func (l *link) read(limit int) int {
 // lost tells the session that the connection is over.
 func (l *link) lost(err error) {
 	l.dead = true
-	l.e.s.Lost(l.e.w.now, l.gen, err)
+	l.e.s.Lost(l.e.w.now, l.Gen, err)
 	l.e.pump()
 }
 

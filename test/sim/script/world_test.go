@@ -8,9 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"railyard/endpoint/railset/vitals"
 	"railyard/endpoint/session"
-	"railyard/rail"
 	"railyard/rma"
 	"railyard/wire"
 	"railyard/wire/feature"
@@ -157,7 +155,7 @@ func (e *end) effect(fx session.Effect) {
 	case session.Overdue:
 		for _, l := range e.links {
 			if l != nil {
-				l.pulse.Urge()
+				l.Health.Urge()
 				l.lookAt = e.w.now
 			}
 		}
@@ -238,22 +236,18 @@ func (e *end) look() {
 		if l == nil || l.dead {
 			continue
 		}
-		v := vitals.Of(e.s, l.gen, nil, now)
+		v := l.Vitals(now, nil)
 		if now < l.lookAt {
 			continue
 		}
-		a := l.pulse.Assess(now, v)
+		a := l.Health.Assess(now, v)
 		l.lookAt = a.Next
-		if a.SendBeat {
-			e.s.Beat(now, l.gen)
-		}
-		switch bad := a.Verdict == rail.Unhealthy; {
-		case bad && !l.gen.Suspect():
+		l.Suspect = l.Gen.Suspect() // a script may have said so itself
+		switch changed := l.Obey(now, a); {
+		case changed && l.Suspect:
 			e.say("%s is suspect: %v", l, a.Cause)
-			e.s.Suspect(now, l.gen, a.Cause)
-		case !bad && l.gen.Suspect():
+		case changed:
 			e.say("%s has answered and is trusted again", l)
-			e.s.Trust(now, l.gen)
 		}
 		e.pump()
 	}
@@ -268,14 +262,14 @@ func (e *end) show() {
 		}
 		state := "up"
 		switch {
-		case l.gen.Fenced():
+		case l.Gen.Fenced():
 			state = "down"
-		case l.gen.Suspect():
+		case l.Gen.Suspect():
 			state = "suspect"
-		case !l.gen.Usable():
+		case !l.Gen.Usable():
 			state = "waits for older generations"
 		}
-		e.say("%s is %s, %s in flight", l, state, size(int(l.gen.BytesInFlight())))
+		e.say("%s is %s, %s in flight", l, state, size(int(l.Gen.BytesInFlight())))
 	}
 	if open := e.open(); len(open) > 0 {
 		e.say("open: %s", strings.Join(open, ", "))

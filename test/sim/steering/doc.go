@@ -1,4 +1,4 @@
-// Command steering reports whether a session gets from its rails what they offer, on generated networks (test/internal/steergen).
+// Package steering reports whether a session gets from its rails what they offer, on generated networks (test/internal/steergen).
 //
 // Six seeds in ten are two hosts with 1 to 8 clean rails of 1 to 400 Gbit/s under a mix of loads, sometimes with a cut and a repair
 // (site.go). Three are up to eight hosts that share a hub's NICs or asymmetric lines, with bulk both ways. In each direction, bulk must
@@ -13,16 +13,16 @@
 // The nodes are real sessions with the real scheduler and failure detector, on a virtual clock. Below them is a packet-level model of
 // Linux's TCP (tcp.go) and of queues (link.go). Handshakes, flow control above the session and the CPU are not modeled.
 //
-//	go run ./test/sim/steering                                  seeds 1 to 100
-//	go run ./test/sim/steering -from 7 -seeds 1 -v              one seed, with the rails during the run
-//	go run ./test/sim/steering -cache bin/steering              keep the releases' results for the next run
-//	go run ./test/sim/steering -networks opposing               sites with bulk in both directions
-//	go run ./test/sim/steering -networks shared                 racks and asymmetric lines
-//	go run ./test/sim/steering -networks wide                   few open transfers on many NICs
-//	go run ./test/sim/steering -networks slow -load bulk        bulk on slow networks only
-//	go run ./test/sim/steering -release v0.12.0 -against ''    judge an earlier release
+//	go run ./test/sim steering                                  seeds 1 to 100
+//	go run ./test/sim steering -from 7 -seeds 1 -v              one seed, with the rails during the run
+//	go run ./test/sim steering -cache bin/steering              keep the releases' results for the next run
+//	go run ./test/sim steering -networks opposing               sites with bulk in both directions
+//	go run ./test/sim steering -networks shared                 racks and asymmetric lines
+//	go run ./test/sim steering -networks wide                   few open transfers on many NICs
+//	go run ./test/sim steering -networks slow -load bulk        bulk on slow networks only
+//	go run ./test/sim steering -release v0.12.0 -against ''    judge an earlier release
 //
 // It exits with 1 unless the run meets one rule against each reference (rule.go): a median ratio of at least 0.95, 98 % of the
 // measurements at 0.8 or more, and none below 0.5. Bounds on latency and shares may be missed by 2 % too. No call may starve.
 // "go run ./test/lab/measure steering -seeds" runs the first phase of slow networks on the kernel's TCP.
-package main
+package steering

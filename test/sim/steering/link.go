@@ -1,10 +1,11 @@
-package main
+package steering
 
 import (
 	"math"
 	"math/rand/v2"
 	"time"
 
+	"railyard/internal/support/events"
 	"railyard/test/internal/steergen"
 )
 
@@ -15,7 +16,7 @@ type link struct {
 	random *rand.Rand
 	freeAt time.Duration // when the queue is empty
 	rate   float64       // from which freeAt was computed
-	wire   fifo[packet]
+	wire   events.FIFO[packet]
 	nextAt time.Duration // when the first packet on the wire arrives
 	lastAt time.Duration // when the latest packet arrives; a shorter delay must not let the next one overtake it
 }
@@ -50,16 +51,16 @@ func (l *link) send(p packet) {
 		l.freeAt += seconds((l.random.Float64() - 0.5) * float64(size) / l.Rate / 10)
 		p.at = max(max(l.freeAt, now)+l.Delay, l.lastAt)
 		l.nextAt, l.lastAt = min(l.nextAt, p.at), p.at
-		l.wire.push(p)
+		l.wire.Push(p)
 	}
 }
 
 // deliver hands the first packet on the wire to its socket.
 func (l *link) deliver() {
-	p := l.wire.pop()
+	p := l.wire.Pop()
 	l.nextAt = math.MaxInt64
-	if l.wire.len() > 0 {
-		l.nextAt = l.wire.all()[0].at
+	if l.wire.Len() > 0 {
+		l.nextAt = l.wire.All()[0].at
 	}
 	p.to.handle(&p)
 }

@@ -1,4 +1,4 @@
-package main
+package steering
 
 import (
 	"bytes"
@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
+
+	"railyard/test/internal/earlier"
 )
 
 // record holds the outcomes of seeds, by phase.
@@ -26,22 +27,20 @@ func releaseRecord(commit string, o options) (record, error) {
 			return nil, err
 		}
 	}
-	from, end := o.from, o.from+o.seeds
+	from, end := o.seeds.From, o.seeds.From+o.seeds.Count
 	for from < end && known[from] != nil {
 		from++
 	}
 	if from == end {
 		return known, nil
 	}
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
 	var out bytes.Buffer
-	cmd := exec.Command(self, "-release", commit, "-json", "-networks", o.networks, "-load", o.load,
-		"-time", o.window.String(), "-from", fmt.Sprint(from), "-seeds", fmt.Sprint(end-from))
-	cmd.Stdout, cmd.Stderr = &out, os.Stderr
-	if err := errors.Join(cmd.Run(), json.Unmarshal(out.Bytes(), &known)); err != nil || o.cache == "" {
+	args := []string{"-json", "-networks", o.networks, "-load", o.load, "-time", o.window.String(), "-from", fmt.Sprint(from),
+		"-seeds", fmt.Sprint(end - from)}
+	if status := earlier.Rerun(commit, self, args, &out); status != 0 {
+		return nil, fmt.Errorf("exit status %d: %s", status, &out)
+	}
+	if err := json.Unmarshal(out.Bytes(), &known); err != nil || o.cache == "" {
 		return known, err
 	}
 	text, err := json.Marshal(known)

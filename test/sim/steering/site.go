@@ -1,4 +1,4 @@
-package main
+package steering
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
+	"railyard/internal/support/events"
 	"railyard/rma"
 	"railyard/test/internal/steergen"
 	"railyard/wire"
@@ -260,15 +261,15 @@ func (h *host) bursts(l steergen.Load) {
 }
 
 func (h *host) stream(size int) {
-	var open fifo[*bool] // whether each put in the window has ended
+	var open events.FIFO[*bool] // whether each put in the window has ended
 	var fill func()
 	fill = h.site.unlessResting(func() {
-		for open.len() < steergen.StreamWindow/size {
+		for open.Len() < steergen.StreamWindow/size {
 			ended := new(bool)
-			open.push(ended)
+			open.Push(ended)
 			h.start(session.Put, size, func() {
-				for *ended = true; open.len() > 0 && *open.all()[0]; {
-					open.pop()
+				for *ended = true; open.Len() > 0 && *open.All()[0]; {
+					open.Pop()
 				}
 				fill()
 			})

@@ -1,9 +1,10 @@
-package main
+package steering
 
 import (
 	"bytes"
 	"unsafe"
 
+	"railyard/internal/support/events"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -38,7 +39,7 @@ func isBatch(b []byte) bool {
 // stream holds the bytes that one end of a connection has written and the other has not read. It copies as few as it can, since a run
 // moves gigabytes.
 type stream struct {
-	pieces fifo[piece]
+	pieces events.FIFO[piece]
 	copied bytes.Buffer
 }
 
@@ -61,7 +62,7 @@ func (s *stream) write(bufs [][]byte, n int) {
 		default:
 			s.copied.Write(b[:p.n])
 		}
-		s.pieces.push(p)
+		s.pieces.Push(p)
 		n -= p.n
 	}
 }
@@ -70,7 +71,7 @@ func (s *stream) write(bufs [][]byte, n int) {
 func (s *stream) read(sc *rma.Scatter, limit int) (n, blanks int) {
 	for into := range sc.Buffers() {
 		for len(into) > 0 && n < limit {
-			p := &s.pieces.all()[0]
+			p := &s.pieces.All()[0]
 			k := min(p.n, len(into), limit-n)
 			switch {
 			case p.blank:
@@ -81,7 +82,7 @@ func (s *stream) read(sc *rma.Scatter, limit int) (n, blanks int) {
 				copy(into, s.copied.Next(k))
 			}
 			if into, n, p.n = into[k:], n+k, p.n-k; p.n == 0 {
-				s.pieces.pop()
+				s.pieces.Pop()
 			}
 		}
 	}

@@ -1,8 +1,10 @@
-package main
+package steering
 
 import (
 	"math"
 	"time"
+
+	"railyard/internal/support/events"
 )
 
 // This file models what decides the speed of a Linux TCP connection on a lossy or congested path: CUBIC (RFC 9438) with a delay-based
@@ -48,9 +50,9 @@ type socket struct {
 	sharers int
 
 	written, next, acked int64
-	flight               fifo[transmission] // in the order of sending
+	flight               events.FIFO[transmission] // in the order of sending
 	lost                 []segment
-	atNIC                fifo[time.Duration] // when its packets leave the NIC's queue
+	atNIC                events.FIFO[time.Duration] // when its packets leave the NIC's queue
 	sent, retransmitted  uint32
 	window               cubic
 	srtt, rttvar         time.Duration
@@ -90,12 +92,12 @@ func (s *socket) space() int {
 // blocked reports whether the NIC's queue or the socket's buffer holds back the next packet.
 func (s *socket) blocked() bool {
 	l := s.link
-	for s.atNIC.len() > 0 && s.atNIC.all()[0] <= s.clock.now {
-		s.atNIC.pop()
+	for s.atNIC.Len() > 0 && s.atNIC.All()[0] <= s.clock.now {
+		s.atNIC.Pop()
 	}
 	if queue := nicQueue + seconds(float64(l.Queue)/l.Rate); !l.drops() && l.freeAt > s.clock.now+queue {
 		// The limit is per connection, so each has a part of a shared NIC's queue.
-		own := s.atNIC.all()
+		own := s.atNIC.All()
 		if len(own) >= 2 && float64(len(own)*l.Packet) >= l.Rate*queue.Seconds()/2 {
 			s.resume.set(own[(len(own)-1)/2])
 			return true
@@ -109,7 +111,7 @@ func (s *socket) rto() time.Duration { return s.srtt + max(4*s.rttvar, minRTO) }
 func (s *socket) recovering() bool { return s.acked < s.recoverUntil }
 
 func (s *socket) write(n int64) {
-	if s.flight.len() == 0 {
+	if s.flight.Len() == 0 {
 		s.window.restart(int((s.clock.now - s.sentAt) / s.rto()))
 	}
 	s.written += n
@@ -118,12 +120,12 @@ func (s *socket) write(n int64) {
 
 // transmit sends what the window allows.
 func (s *socket) transmit() {
-	idle, next := s.flight.len() == 0, s.next
+	idle, next := s.flight.Len() == 0, s.next
 	if !s.defers() {
-		for s.flight.len() < int(s.window.size) && !s.blocked() && s.sendNext() {
+		for s.flight.Len() < int(s.window.size) && !s.blocked() && s.sendNext() {
 		}
 	}
-	if s.flight.len() >= int(s.window.size) || s.defers() {
+	if s.flight.Len() >= int(s.window.size) || s.defers() {
 		s.fullUntil = s.next
 	}
 	if idle || s.next > next && !s.recovering() {
@@ -136,13 +138,13 @@ func (s *socket) transmit() {
 // 64 KiB or a third of its window, and at least two frames. A large flow that sent single frames, clocked by the ACKs on its peer's data,
 // would hardly ever be the one that finds a switch's queue full.
 func (s *socket) defers() bool {
-	if !s.link.Switched || s.recovering() || s.flight.len() == 0 {
+	if !s.link.Switched || s.recovering() || s.flight.Len() == 0 {
 		return false
 	}
 	window, frame := int(s.window.size), s.link.Packet
 	perMillisecond := int(s.window.size * float64(time.Millisecond) / float64(s.srtt))
 	burst := min(max(min(perMillisecond, 64<<10/frame), 2), window/3, int(s.written-s.next)/frame)
-	return window-s.flight.len() < burst
+	return window-s.flight.Len() < burst
 }
 
 // wakeWriter calls writable if half of the space is free.
@@ -176,10 +178,10 @@ func (s *socket) sendNext() bool {
 func (s *socket) send(seg segment) {
 	s.sent++
 	s.sentAt = s.clock.now
-	s.flight.push(transmission{segment: seg, number: s.sent, sentAt: s.sentAt})
+	s.flight.Push(transmission{segment: seg, number: s.sent, sentAt: s.sentAt})
 	s.emit(packet{data: seg, number: s.sent})
 	if !s.link.drops() {
-		s.atNIC.push(s.link.freeAt)
+		s.atNIC.Push(s.link.freeAt)
 	}
 }
 
@@ -202,7 +204,7 @@ func (s *socket) handle(p *packet) {
 }
 
 func (s *socket) handleData(p segment, number uint32) {
-	if flight := s.peer.flight.all(); len(flight) > 0 && number >= flight[0].number {
+	if flight := s.peer.flight.All(); len(flight) > 0 && number >= flight[0].number {
 		flight[number-flight[0].number].arrived = true
 	}
 	s.latest = number
@@ -228,14 +230,14 @@ func (s *socket) handleData(p segment, number uint32) {
 
 // handleAck takes every packet up to latest out of flight. Those that have not arrived are lost, since a later one has.
 func (s *socket) handleAck(received int64, latest uint32) {
-	advanced, inFlight, delivered, lost := received > s.acked, s.flight.len(), 0, false
+	advanced, inFlight, delivered, lost := received > s.acked, s.flight.Len(), 0, false
 	if s.acked < s.fullUntil {
 		inFlight = max(inFlight, int(s.window.size))
 	}
 	s.acked = max(s.acked, received)
 	var rtt time.Duration
-	for s.flight.len() > 0 && s.flight.all()[0].number <= latest {
-		if p := s.flight.pop(); p.arrived {
+	for s.flight.Len() > 0 && s.flight.All()[0].number <= latest {
+		if p := s.flight.Pop(); p.arrived {
 			delivered, rtt = delivered+1, s.clock.now-p.sentAt
 		} else {
 			s.lost, lost = append(s.lost, p.segment), true
@@ -267,10 +269,10 @@ func (s *socket) probesTail() bool { return s.mayProbe && !s.recovering() }
 func (s *socket) arm() {
 	wait := s.rto() << s.backoff
 	switch {
-	case s.flight.len() == 0:
+	case s.flight.Len() == 0:
 		s.retransmit.set(0)
 		return
-	case s.probesTail() && s.flight.len() == 1: // its ACK may be delayed
+	case s.probesTail() && s.flight.Len() == 1: // its ACK may be delayed
 		wait = min(wait, 2*s.srtt+minRTO)
 	case s.probesTail():
 		wait = min(wait, 2*s.srtt+2*time.Millisecond)
@@ -280,20 +282,20 @@ func (s *socket) arm() {
 
 func (s *socket) timeOut() {
 	switch {
-	case s.closed || s.flight.len() == 0:
+	case s.closed || s.flight.Len() == 0:
 		return
 	case s.probesTail():
 		s.mayProbe = false
 		if !s.sendNext() {
-			s.send(s.flight.all()[s.flight.len()-1].segment) // if the original was lost, handleAck counts that
+			s.send(s.flight.All()[s.flight.Len()-1].segment) // if the original was lost, handleAck counts that
 		}
 	default:
 		if !s.recovering() {
 			s.window.reduce()
 		}
 		var missing []segment
-		for s.flight.len() > 0 {
-			missing = append(missing, s.flight.pop().segment)
+		for s.flight.Len() > 0 {
+			missing = append(missing, s.flight.Pop().segment)
 		}
 		s.lost = append(missing, s.lost...)
 		s.window.size, s.recoverUntil, s.backoff = 1, s.next, min(s.backoff+1, 8)

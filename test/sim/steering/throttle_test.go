@@ -1,4 +1,4 @@
-package main
+package steering
 
 import (
 	"math/rand/v2"
@@ -17,7 +17,7 @@ func (w *world) throttle(e *end, pause func() time.Duration) {
 	began := w.now
 	var freeze func()
 	freeze = func() {
-		if w.now-began < 20*ms && !slices.ContainsFunc(e.conns, func(c *conn) bool { return c.gen.BytesInFlight() > 0 }) {
+		if w.now-began < 20*ms && !slices.ContainsFunc(e.conns, func(c *conn) bool { return c.Gen.BytesInFlight() > 0 }) {
 			w.after(50*us, freeze)
 			return
 		}

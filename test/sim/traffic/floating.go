@@ -1,4 +1,4 @@
-package main
+package traffic
 
 // floatingAddress passes from each host to the next, starting with the second. It never returns, so a host's index tells whether a message
 // has gone to a former owner.

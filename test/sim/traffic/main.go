@@ -1,8 +1,8 @@
-// Traffic simulates actor messages among three to five nodes, on the production lobby, outbox, memory budget and session
+// Package traffic simulates actor messages among three to five nodes, on the production lobby, outbox, memory budget and session
 // (endpoint/flow/outbound, endpoint/flow/inbound and endpoint/session). Time is virtual, and a seed reproduces a run.
 //
-//	go run ./test/sim/traffic --seeds 1000
-//	go run ./test/sim/traffic --from 17 --seeds 1 --trace
+//	go run ./test/sim traffic --seeds 1000
+//	go run ./test/sim traffic --from 17 --seeds 1 --trace
 //
 // The seed selects one of eleven profiles. In churn, nodes join, shut down, crash and restart, sessions break, and senders use several
 // addresses for each node. In fairness, floods and a stuck actor compete with large messages. In cycles, actors block while they send to
@@ -13,40 +13,49 @@
 //
 // The nodes here replace the locks, timers and goroutines of package endpoint with events. Each session has one rail that loses nothing:
 // test/sim covers failover.
-package main
+package traffic
 
 import (
 	"flag"
 	"fmt"
 	"io"
-	"os"
 	"runtime/debug"
+
+	"railyard/internal/support/seeds"
 )
 
-func main() {
-	from := flag.Uint64("from", 1, "first seed")
-	seeds := flag.Uint64("seeds", 300, "number of seeds")
-	name := flag.String("profile", "",
+// Main runs the command. It returns 0 if all seeds pass, 1 if a checker fails, and 2 for bad arguments.
+func Main(args []string, out io.Writer) int {
+	flags := flag.NewFlagSet("traffic", flag.ContinueOnError)
+	flags.SetOutput(out)
+	var chosen seeds.Range
+	chosen.Flags(flags, 300)
+	name := flags.String("profile", "",
 		"churn, fairness, cycles, jobs, claims, control, frozen, light, floating, flushes or patience (default: by seed)")
-	trace := flag.Bool("trace", false, "print every event")
-	flag.Parse()
-	if *name != "" && profileNamed(*name) == nil || flag.NArg() > 0 {
-		flag.Usage()
-		os.Exit(2)
+	trace := flags.Bool("trace", false, "print every event")
+	if flags.Parse(args) != nil {
+		return 2
+	}
+	if *name != "" && profileNamed(*name) == nil || flags.NArg() > 0 {
+		flags.Usage()
+		return 2
 	}
 	debug.SetGCPercent(800) // worlds are short-lived, and their live heap is small
 	var log io.Writer
 	if *trace {
-		log = os.Stdout
+		log = out
 	}
 	var sum totals
-	for seed := *from; seed < *from+*seeds; seed++ {
+	passed := 0
+	for seed := range chosen.All() {
 		w := newWorld(seed, profileNamed(*name), log)
 		if v := w.run(); v != nil {
-			fmt.Printf("seed %d at %s: %s\nseen by: %s\n", seed, v.at, v.text, v.checker)
-			os.Exit(1)
+			fmt.Fprintf(out, "seed %d at %s: %s\nseen by: %s\n", seed, v.at, v.text, v.checker)
+			return 1
 		}
 		sum.add(w.totals)
+		passed++
 	}
-	fmt.Printf("%d seeds passed: %+v\n", *seeds, sum)
+	fmt.Fprintf(out, "%d seeds passed: %+v\n", passed, sum)
+	return 0
 }

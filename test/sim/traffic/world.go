@@ -1,11 +1,12 @@
-package main
+package traffic
 
 import (
-	"container/heap"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"time"
+
+	"railyard/internal/support/events"
 )
 
 const ms = time.Millisecond
@@ -23,8 +24,7 @@ type world struct {
 	log     io.Writer
 
 	now    time.Duration
-	events events
-	serial uint64
+	events events.Queue[func()]
 	calm   bool // senders and faults have stopped, and stuck actors work again
 
 	window  uint64 // of every node
@@ -74,11 +74,12 @@ func (w *world) run() *violation {
 	w.profile.start(w)
 	w.after(w.profile.duration, func() { w.calm = true })
 	limit := w.now + w.profile.duration + settleWithin
-	for len(w.events) > 0 && w.events[0].at < limit && w.violation == nil {
-		e := heap.Pop(&w.events).(event)
-		w.now = e.at
-		e.do()
-		w.propagate()
+	for at, do := range w.events.Until(limit - 1) {
+		w.now = at
+		do()
+		if w.propagate(); w.violation != nil {
+			break
+		}
 	}
 	w.checkSettled()
 	return w.violation
@@ -98,10 +99,7 @@ func (w *world) propagate() {
 	}
 }
 
-func (w *world) after(d time.Duration, do func()) {
-	w.serial++
-	heap.Push(&w.events, event{w.now + max(d, 0), w.serial, do})
-}
+func (w *world) after(d time.Duration, do func()) { w.events.Push(w.now+max(d, 0), do) }
 
 // between returns a random duration from lo up to hi.
 func (w *world) between(lo, hi time.Duration) time.Duration {
@@ -127,27 +125,4 @@ func once(f func()) func() {
 			f()
 		}
 	}
-}
-
-type event struct {
-	at     time.Duration
-	serial uint64
-	do     func()
-}
-
-// events is a heap by time. Events of one instant run in the order in which they were scheduled.
-type events []event
-
-func (h events) Len() int      { return len(h) }
-func (h events) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
-func (h *events) Push(e any)   { *h = append(*h, e.(event)) }
-
-func (h events) Less(i, j int) bool {
-	return h[i].at < h[j].at || h[i].at == h[j].at && h[i].serial < h[j].serial
-}
-
-func (h *events) Pop() any {
-	e := (*h)[len(*h)-1]
-	*h = (*h)[:len(*h)-1]
-	return e
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"railyard/internal/support/seeds"
 	"railyard/test/nodes/releases/internal/adapter"
 	"railyard/test/nodes/releases/internal/judge"
 	"railyard/test/nodes/releases/internal/program"
@@ -22,7 +23,8 @@ func main() {
 	if len(os.Args) == 1 {
 		world.Main(map[string]world.Starter{tree: adapter.Start})
 	}
-	from, seeds := flag.Uint64("from", 1, "number of the first run"), flag.Uint64("seeds", 1, "number of runs")
+	var runs seeds.Range
+	runs.Flags(flag.CommandLine, 1)
 	name, faults := flag.String("cell", "", "name of the cell"), flag.String("faults", "", "kinds of fault, separated by commas")
 	flag.Parse()
 	table := program.Table()
@@ -31,7 +33,7 @@ func main() {
 		log.Printf("there is no cell %q", *name)
 		os.Exit(2)
 	}
-	for run := *from; run < *from+*seeds; run++ {
+	for run := range runs.All() {
 		text, err := shows(table[i].Program(), strings.Split(*faults, ","))
 		if err != nil {
 			log.Print(err)
