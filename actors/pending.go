@@ -4,25 +4,24 @@ import (
 	"strings"
 
 	"railyard/actors/internal/stream"
+	"railyard/endpoint"
 	"railyard/endpoint/flow/outbound"
-	"railyard/internal/base/shutdown"
-	"railyard/internal/bridge/hostapi"
 )
 
 // This file tells Shutdown which messages are the application's.
 
-// Pending implements hostapi.Governor.
-func (h host) Pending(l hostapi.Letter) hostapi.Pending {
+// Pending implements endpoint.Host.
+func (h host) Pending(l endpoint.Letter) endpoint.Pending {
 	address, sender, _ := strings.Cut(l.Sender, "/")
 	switch {
 	case isHousekeeping(l.Type), l.Type == outbound.StreamType && !stream.IsPending(l.Payload):
-		return hostapi.NotOwed
+		return endpoint.NotOwed
 	case isFuture(sender) && address == h.node.address && !h.node.requests.isOpen(sender):
-		return hostapi.NotOwed
+		return endpoint.NotOwed
 	case isFuture(sender), isFuture(l.Target), l.Type == outbound.StreamType, isStop(l.Type):
-		return hostapi.OwedToSession
+		return endpoint.OwedToSession
 	}
-	return hostapi.Owed
+	return endpoint.Owed
 }
 
 // isStop reports whether messages of a type only stop an actor, which has happened anyway if its process has gone.
@@ -45,6 +44,3 @@ func (q *requests) isOpen(id string) bool {
 	}
 	return q.table.Waits(id)
 }
-
-// Phase implements hostapi.Governor.
-func (h host) Phase() *shutdown.State { return &h.node.phase }

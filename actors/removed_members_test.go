@@ -12,7 +12,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/actors/internal/nodeapi"
-	"railyard/internal/bridge/hostapi"
+	"railyard/endpoint"
 	"railyard/rma"
 )
 
@@ -117,7 +117,7 @@ func TestASubscriberMayUseASessionThatIsEnding(t *testing.T) {
 			ctx, cancel := context.WithTimeout(actors.FailFast(t.Context()), 10*time.Second)
 			defer cancel()
 			began := time.Now()
-			_ = hostapi.Of(e).CheckAvailable(ctx, hostapi.NeedsProcess) // only its time matters
+			_ = endpoint.PeerOf(e).CheckAvailable(ctx, endpoint.NeedsProcess) // only its time matters
 			waited <- time.Since(began)
 		})
 		remove()

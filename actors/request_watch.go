@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"railyard/actors/internal/request"
-	"railyard/endpoint/flow/outbound"
+	"railyard/endpoint"
 	"railyard/internal/protoactor"
 )
 
@@ -20,7 +20,7 @@ func (q *requests) watch(r *request.Request, changed func()) {
 	}
 }
 
-// WatchRequests implements hostapi.Governor.
+// WatchRequests implements endpoint.Host.
 func (h host) WatchRequests(changed func()) {
 	q := h.node.requests
 	for _, r := range q.table.Remote() {
@@ -28,8 +28,8 @@ func (h host) WatchRequests(changed func()) {
 	}
 }
 
-// AwaitReplies implements hostapi.Governor.
-func (h host) AwaitReplies(ctx context.Context, e outbound.Owner) {
+// AwaitReplies implements endpoint.Host.
+func (h host) AwaitReplies(ctx context.Context, e *endpoint.Endpoint) {
 	q, changed := h.node.requests, make(chan struct{}, 1)
 	wake := func() {
 		select {

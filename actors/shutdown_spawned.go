@@ -11,7 +11,6 @@ import (
 
 	"railyard/actors/internal/spawn"
 	"railyard/endpoint"
-	"railyard/internal/bridge/hostapi"
 )
 
 // This file stops the actors that were spawned for peers, once they have processed the messages that have arrived for them.
@@ -74,7 +73,7 @@ func (s *spawnedActors) lives(id string) bool {
 func (s *spawnedActors) poison() {
 	s.undecoded = make(map[string][]undecodedMessages)
 	for _, e := range s.node.manager().Endpoints() {
-		for target, newest := range hostapi.Of(e).DecodeQueues() {
+		for target, newest := range endpoint.PeerOf(e).DecodeQueues() {
 			for id := target; strings.Contains(id, "/"); id = id[:strings.LastIndex(id, "/")] { // a child's id begins with its parent's
 				s.undecoded[id] = append(s.undecoded[id], undecodedMessages{e, target, newest})
 			}
@@ -116,7 +115,7 @@ func (s *spawnedActors) poisonOne(id string) {
 // awaitDecoding returns how many messages an actor's pill still waits for. It poisons the actor after the last.
 func (s *spawnedActors) awaitDecoding(id string) (messages int) {
 	for _, u := range s.undecoded[id] {
-		messages += hostapi.Of(u.from).Decoding(u.target, u.newest)
+		messages += endpoint.PeerOf(u.from).Decoding(u.target, u.newest)
 	}
 	if messages == 0 && s.undecoded[id] != nil {
 		s.poisonOne(id)

@@ -8,13 +8,12 @@ import (
 
 	"railyard/actors/internal/stream"
 	"railyard/internal/base/shutdown"
-	"railyard/internal/bridge/hostapi"
 	"railyard/internal/protoactor"
 )
 
 // This file lets the application use the puts that its node has confirmed before a shutdown.
 
-// OutlastsActors implements hostapi.Governor. An actor that finishes its work may be reading a stream, or waiting for a future.
+// OutlastsActors implements endpoint.Host. An actor that finishes its work may be reading a stream, or waiting for a future.
 func (host) OutlastsActors(target string) bool { return stream.IsEnd(target) || isFuture(target) }
 
 // finishNotifications refuses further puts that would notify an actor. It then waits for the notifications of those that have succeeded,
@@ -22,7 +21,7 @@ func (host) OutlastsActors(target string) bool { return stream.IsEnd(target) || 
 func (s *stopper) finishNotifications(ctx context.Context, inNode bool) {
 	n := s.node
 	n.phase.Enter(shutdown.StoppingActors)
-	manager := hostapi.ManagerOf(n.manager())
+	manager := n.manager()
 	if !manager.RefuseLatePuts() && !n.inlets.Notified() {
 		return
 	}

@@ -3,8 +3,6 @@ package endpoint
 import (
 	"sync"
 	"time"
-
-	"railyard/endpoint/flow/outbound"
 )
 
 // This file answers the peers that ask whether their stalled senders may be part of a wait cycle (endpoint/flow/outbound/chain.go).
@@ -52,10 +50,7 @@ func (m *Manager) answerInquiries() {
 
 // longestChain returns how many nodes this one waits for in a row, as far as it knows.
 func (m *Manager) longestChain() (longest uint64) {
-	var called map[outbound.Owner]bool
-	if host := m.cfg.governor(); host != nil {
-		called = host.CalledPeers()
-	}
+	called := m.cfg.Host.CalledPeers()
 	for _, e := range m.all() {
 		e.locked(func(now time.Duration) { longest = max(longest, e.outbox.Chain(now, called[e])) })
 	}

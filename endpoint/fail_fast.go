@@ -8,28 +8,39 @@ import (
 	"railyard/endpoint/flow/outbound"
 	"railyard/endpoint/flow/presence"
 	"railyard/internal/base/cause"
-	"railyard/internal/bridge/hostapi"
 	"railyard/rma"
 )
 
 // This file turns away a caller that has another node to try, if the peer has a session but would keep it waiting.
 
+// Need is what a caller needs of a peer. Each includes those before it.
+type Need uint8
+
+const (
+	// NeedsProcess is met unless the peer has exited.
+	NeedsProcess Need = iota
+	// NeedsMemory is met until the peer's last call.
+	NeedsMemory
+	// NeedsApplication is met once the peer has finished starting.
+	NeedsApplication
+)
+
 var errDeclining = cause.New("the peer is silent, and turns new connections away, as a process does while it starts",
 	rma.ErrNoRoute, rma.ErrEndpointDown)
 
-// CheckAvailable implements hostapi.Endpoint.
-func (h hostView) CheckAvailable(ctx context.Context, need hostapi.Need) error {
-	e := h.e
-	if hostapi.WaiterOf(ctx) != presence.FailFast || ctx.Err() != nil {
+// CheckAvailable returns an error if ctx is from FailFast, and the peer cannot meet the need. It may wait briefly.
+func (p Peer) CheckAvailable(ctx context.Context, need Need) error {
+	e := p.e
+	if WaiterOf(ctx) != presence.FailFast || ctx.Err() != nil {
 		return nil //nolint:nilerr // the operation reports that its context has ended, with its own outcome
 	}
 	if err := e.checkExit(ctx); err != nil {
 		return err
 	}
 	switch {
-	case need != hostapi.NeedsProcess && e.isClosing():
+	case need != NeedsProcess && e.isClosing():
 		return outbound.ErrPeerLeaving
-	case need == hostapi.NeedsApplication && e.outbox.Peer().Starting():
+	case need == NeedsApplication && e.outbox.Peer().Starting():
 		return e.checkStart(ctx)
 	}
 	return nil

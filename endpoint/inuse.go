@@ -7,8 +7,8 @@ import (
 
 // This file counts each operation as a user of the node's own memory, so that such memory is not unmapped or recycled under it.
 
-// Memory implements hostapi.Manager.
-func (v managerView) Memory() *mem.Tracker { return &v.m.memory }
+// Memory returns the tracker in which each put and get counts as a user of its local memory, from its start to its completion.
+func (m *Manager) Memory() *mem.Tracker { return &m.memory }
 
 // useMemory counts the operation until freeMemory.
 func (o *operation) useMemory(c *rma.OpConfig) {

@@ -10,14 +10,14 @@ import (
 
 // This file exchanges the announcements of a node that shuts down (endpoint/flow/outbound/leaving.go and last_call.go).
 
-// AnnounceLeaving implements hostapi.Endpoint.
-func (h hostView) AnnounceLeaving() (outstanding bool) {
-	h.e.locked(func(now time.Duration) { outstanding = h.e.outbox.AnnounceLeaving(now) })
+// AnnounceLeaving asks the peer to send no more requests, and reports whether it may still wait for a reply. It may be repeated.
+func (p Peer) AnnounceLeaving() (outstanding bool) {
+	p.e.locked(func(now time.Duration) { outstanding = p.e.outbox.AnnounceLeaving(now) })
 	return outstanding
 }
 
-// AnnounceBlockage implements hostapi.Endpoint.
-func (h hostView) AnnounceBlockage() { h.e.locked(h.e.outbox.AnnounceBlockage) }
+// AnnounceBlockage tells the peer that its requests must not wait for this node's next process.
+func (p Peer) AnnounceBlockage() { p.e.locked(p.e.outbox.AnnounceBlockage) }
 
 // giveUpDeferred fails the requests that wait for the peer's next process.
 func (e *Endpoint) giveUpDeferred() {
@@ -30,11 +30,11 @@ func (e *Endpoint) giveUpDeferred() {
 
 // receiveLeaving handles a message to outbound.LeavingTarget. It confirms an announcement once the host expects no more replies.
 func (e *Endpoint) receiveLeaving(payload []byte) {
-	host, announced, finishing := e.m.cfg.governor(), false, false
+	announced, finishing := false, false
 	e.withOutbox(func(now time.Duration) {
 		e.outbox.HandleStart(payload)
 		finishing = e.outbox.HandleLastCall(now, payload)
-		announced = e.outbox.HandleLeaving(now, payload, host != nil && host.Serves())
+		announced = e.outbox.HandleLeaving(now, payload, e.m.cfg.Host.Serves())
 		if e.outbox.Peer().Has(presence.Blocked) {
 			e.signals.markPeerBlocked()
 		}
@@ -45,11 +45,11 @@ func (e *Endpoint) receiveLeaving(payload []byte) {
 	if finishing {
 		e.m.track(e.reportFinished)
 	}
-	if !announced || host == nil {
+	if !announced {
 		return
 	}
 	e.m.track(func() {
-		if host.ForwardsTo(e) { // only the peer knows when those requests end, so it must have them all
+		if e.m.cfg.Host.ForwardsTo(e) { // only the peer knows when those requests end, so it must have them all
 			_ = e.Flush(e.m.ctx) // it fails only with the session
 		}
 		e.awaitReplies(whenever(func() bool { return false }))
@@ -68,7 +68,7 @@ func (e *Endpoint) awaitReplies(other condition) {
 	ctx, cancel := context.WithCancel(e.m.ctx)
 	defer cancel()
 	e.m.track(func() {
-		e.m.cfg.governor().AwaitReplies(ctx, e)
+		e.m.cfg.Host.AwaitReplies(ctx, e)
 		cancel()
 	})
 	_ = e.waitUntil(ctx, other) // the error only says that the replies came first

@@ -18,8 +18,8 @@ import (
 // after the endpoint has ended. Its watchers get Terminated then.
 func (e *Endpoint) PID() *actor.PID { return e.port.PID() }
 
-// CancelOrphanedGets implements hostapi.Manager.
-func (v managerView) CancelOrphanedGets(into *mem.Tracked) { v.m.ports().CancelOrphanedGets(into) }
+// CancelOrphanedGets cancels the gets into some memory that were requested by message, and whose requester has stopped or restarted.
+func (m *Manager) CancelOrphanedGets(into *mem.Tracked) { m.ports().CancelOrphanedGets(into) }
 
 // startRequested starts an operation that was requested by message. It is an rmaport.StartFunc.
 func (e *Endpoint) startRequested(c *rma.OpConfig, done func(error)) (cancel func()) {

@@ -27,6 +27,8 @@ type Outgoing struct {
 	Address string
 	// Overflow is for senders that cannot wait: without credit, the message is queued within Config.MaxOverflow.
 	Overflow bool
+	// NeedsSession is that of outbound.Message.
+	NeedsSession bool
 	// Receipt, if not nil, records the endpoint that accepts the message.
 	Receipt *Receipt
 }
@@ -35,7 +37,7 @@ type Outgoing struct {
 func (m *Outgoing) convert(to *outbound.Message) {
 	to.Target, to.Sender, to.Type = m.Target.name(), m.Sender.name(), m.Type.name()
 	to.Headers, to.Payload, to.Receipt = m.Headers, m.Payload, (*outbound.Receipt)(m.Receipt)
-	to.System, to.Lent = m.System, m.Lent
+	to.System, to.Lent, to.NeedsSession = m.System, m.Lent, m.NeedsSession
 	switch {
 	case m.Overflow:
 		to.Wait = outbound.Overflow

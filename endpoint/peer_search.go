@@ -23,9 +23,9 @@ func (e *Endpoint) silent() (silent bool) {
 	return silent
 }
 
-// Redial implements hostapi.Manager.
-func (v managerView) Redial(address string) {
-	if e := v.m.peer(address); e != nil && e.silent() {
+// Redial ends the backoff of the rails to the node at address, if it has a session in which none of them is responsive.
+func (m *Manager) Redial(address string) {
+	if e := m.peer(address); e != nil && e.silent() {
 		for _, pid := range e.rails.allActors() {
 			e.root.Send(pid, &rail.Connect{})
 		}

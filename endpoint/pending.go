@@ -7,7 +7,6 @@ import (
 
 	"railyard/endpoint/flow/outbound"
 	"railyard/endpoint/session"
-	"railyard/internal/bridge/hostapi"
 )
 
 // This file decides which messages a shutdown waits for, and which losses its result reports.
@@ -15,21 +14,36 @@ import (
 // internalPrefix begins the targets of the framework's own messages.
 const internalPrefix = "railyard-$"
 
-// pending classifies a message. Without a host to ask, every message of the application is owed.
-func (m *Manager) pending(l hostapi.Letter) hostapi.Pending {
-	switch host := m.cfg.governor(); {
-	case l.Type == MarkType, strings.HasPrefix(l.Target, internalPrefix) && l.Type != outbound.StreamType:
-		return hostapi.NotOwed
-	case host != nil:
-		return host.Pending(l)
-	}
-	return hostapi.Owed
+// Letter is an encoded message. Sender is "address/id", or empty.
+type Letter struct {
+	Target, Sender, Type string
+	Payload              []byte
 }
 
-func (m *Manager) owes(a *outbound.Accepted) bool { return m.pending(letterOf(a)) != hostapi.NotOwed }
+// Pending is how a shutdown treats a message that is still pending.
+type Pending uint8
 
-func letterOf(a *outbound.Accepted) hostapi.Letter {
-	return hostapi.Letter{Target: a.Target.S, Sender: a.Sender.S, Type: a.Type.S, Payload: a.Payload}
+const (
+	// NotOwed is a message that is not worth waiting for, such as gossip.
+	NotOwed Pending = iota
+	// OwedToSession is waited for. If the peer ends the session first, that is no error, since a caller or the peer itself learns of it.
+	OwedToSession
+	// Owed is waited for, and its loss is an error.
+	Owed
+)
+
+// pending classifies a message.
+func (m *Manager) pending(l Letter) Pending {
+	if l.Type == MarkType || strings.HasPrefix(l.Target, internalPrefix) && l.Type != outbound.StreamType {
+		return NotOwed
+	}
+	return m.cfg.Host.Pending(l)
+}
+
+func (m *Manager) owes(a *outbound.Accepted) bool { return m.pending(letterOf(a)) != NotOwed }
+
+func letterOf(a *outbound.Accepted) Letter {
+	return Letter{Target: a.Target.S, Sender: a.Sender.S, Type: a.Type.S, Payload: a.Payload}
 }
 
 func nameOf(n *session.Name) string {
@@ -42,8 +56,8 @@ func nameOf(n *session.Name) string {
 // owesUnconfirmed reports whether the session has a message of the application that the peer has not confirmed. Called with the lock held.
 func (e *Endpoint) owesUnconfirmed() bool {
 	for m := range e.s.Unconfirmed() {
-		l := hostapi.Letter{Target: m.Target.S, Sender: nameOf(m.Sender), Type: nameOf(m.Type), Payload: m.Payload}
-		if e.m.pending(l) != hostapi.NotOwed {
+		l := Letter{Target: m.Target.S, Sender: nameOf(m.Sender), Type: nameOf(m.Type), Payload: m.Payload}
+		if e.m.pending(l) != NotOwed {
 			return true
 		}
 	}
@@ -76,7 +90,7 @@ func (m *Manager) noteLoss(o *Outgoing, cause error) {
 	if !m.phase.Begun() {
 		return
 	}
-	if m.pending(hostapi.Letter{Target: o.Target.S, Sender: o.Sender.name().S, Type: o.Type.S, Payload: o.Payload}) != hostapi.Owed {
+	if m.pending(Letter{Target: o.Target.S, Sender: o.Sender.name().S, Type: o.Type.S, Payload: o.Payload}) != Owed {
 		return
 	}
 	l := &m.losses

@@ -94,17 +94,18 @@ func (m *Manager) absentPeer(address string) presence.Peer {
 	return l.Peer(address)
 }
 
-// SaidGoodbye implements hostapi.Manager.
-func (v managerView) SaidGoodbye(address string, process wire.NodeID) bool {
-	return v.m.absentPeer(address).SaidGoodbye(process)
+// SaidGoodbye reports whether that process at address has said goodbye, and has not connected since.
+func (m *Manager) SaidGoodbye(address string, process wire.NodeID) bool {
+	return m.absentPeer(address).SaidGoodbye(process)
 }
 
-// Leaving implements hostapi.Endpoint.
-func (h hostView) Leaving() bool { return h.e.outbox.Peer().Leaving() }
+// Leaving reports whether the peer has said that it is shutting down.
+func (p Peer) Leaving() bool { return p.e.outbox.Peer().Leaving() }
 
-// AwaitExit implements hostapi.Endpoint.
-func (h hostView) AwaitExit(ctx context.Context, kind presence.Kind) error {
-	e := h.e
+// AwaitExit waits until the session has ended, if the peer is leaving. The error wraps outbound.ErrPeerLeaving if that kind of waiter
+// does not wait for the next process, or ctx ends.
+func (p Peer) AwaitExit(ctx context.Context, kind presence.Kind) error {
+	e := p.e
 	defer e.m.Route(e.address).actorWaits()()
 	for blocked := e.signals.peerBlocked; e.outbox.Peer().Leaving(); blocked = nil {
 		if e.givenUp(kind) {

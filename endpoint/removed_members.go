@@ -14,15 +14,15 @@ import (
 
 // This file ends the session with a member that the cluster has removed.
 
-// Connected implements hostapi.Manager.
-func (v managerView) Connected(address string) bool {
-	e := v.m.peer(address)
+// Connected reports whether there is a session with the node at address.
+func (m *Manager) Connected(address string) bool {
+	e := m.peer(address)
 	return e != nil && e.Err() == nil
 }
 
-// Dismiss implements hostapi.Manager.
-func (v managerView) Dismiss(address string, wait time.Duration) {
-	m := v.m
+// Dismiss ends the session with the node at address, and gives up the messages that wait for one. A peer that still responds first gets
+// up to wait for the open requests in both directions.
+func (m *Manager) Dismiss(address string, wait time.Duration) {
 	e := m.peer(address)
 	var unsent []*outbound.Accepted
 	l := m.lobby.lock()
@@ -82,9 +82,9 @@ func (r *removal) awaitRequests() bool {
 	switch {
 	case timeUp:
 		return false
-	case e.m.cfg.governor().WaitsOn(e):
+	case e.m.cfg.Host.WaitsOn(e):
 		e.awaitReplies(over)
-	case hostView{e}.AnnounceLeaving():
+	case PeerOf(e).AnnounceLeaving():
 		_ = e.waitUntil(e.m.ctx, func(now time.Duration) (bool, time.Duration) { // the caller notices the end of the node
 			met, deadline := over(now)
 			return met || !e.outbox.AwaitsConfirmation(), deadline

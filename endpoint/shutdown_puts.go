@@ -4,9 +4,10 @@ import (
 	"railyard/internal/base/shutdown"
 )
 
-// RefuseLatePuts implements hostapi.Manager.
-func (v managerView) RefuseLatePuts() (delivering bool) {
-	for _, e := range v.m.all() {
+// RefuseLatePuts applies the shutdown's phase to the puts of all peers. It reports whether the notification of a put that came in time
+// has yet to reach the host.
+func (m *Manager) RefuseLatePuts() (delivering bool) {
+	for _, e := range m.all() {
 		e.inspect(func() { delivering = e.refuseLatePuts() || delivering })
 	}
 	return delivering
@@ -18,8 +19,8 @@ func (e *Endpoint) refuseLatePuts() (delivering bool) {
 	switch s, phase := e.s, e.m.phase; {
 	case phase.Reached(shutdown.Flushing):
 		s.RefusePuts()
-	case phase.Reached(shutdown.StoppingActors): // only a governor enters that phase
-		return s.RefuseNotifications(e.m.cfg.governor().OutlastsActors)
+	case phase.Reached(shutdown.StoppingActors):
+		return s.RefuseNotifications(e.m.cfg.Host.OutlastsActors)
 	}
 	return false
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/internal/base/shutdown"
-	"railyard/internal/bridge/hostapi"
 	"railyard/rail/railtest"
 	"railyard/rma"
 )
@@ -145,7 +144,7 @@ func TestDialerLearnsOfAShutdownDuringItsHandshake(t *testing.T) {
 			defer done()
 			connected := make(chan error, 1)
 			go func() {
-				e, err := a.Connect(hostapi.FailFast(ctx), b.Address()) // or it would wait for the next process
+				e, err := a.Connect(FailFast(ctx), b.Address()) // or it would wait for the next process
 				if err == nil {
 					<-e.Done()
 					err = e.Err()

@@ -64,17 +64,18 @@ func isSilence(failure error) bool {
 	return errors.Is(failure, context.DeadlineExceeded) || errors.Is(failure, os.ErrDeadlineExceeded)
 }
 
-// Explain implements hostapi.Endpoint.
-func (h hostView) Explain(end, otherwise error) error {
+// Explain returns the error of a wait for the peer whose context has ended with end. At a deadline, its text names the outage if there
+// is one. If there is none, it has the text of the error otherwise.
+func (p Peer) Explain(end, otherwise error) error {
 	if !errors.Is(end, context.DeadlineExceeded) {
 		return cause.Ended(end, nil)
 	}
-	return cause.Ended(end, cmp.Or(h.e.outage(), otherwise))
+	return cause.Ended(end, cmp.Or(p.e.outage(), otherwise))
 }
 
-// Locate implements hostapi.Endpoint.
-func (h hostView) Locate(target, sender, id string) (stage session.Stage) {
-	h.e.inspect(func() { stage = h.e.s.Locate(target, sender, id) })
+// Locate returns how far a call has come; see session.Session.
+func (p Peer) Locate(target, sender, id string) (stage session.Stage) {
+	p.e.inspect(func() { stage = p.e.s.Locate(target, sender, id) })
 	return stage
 }
 

@@ -38,9 +38,9 @@ func (a *awaitedRoutes) list() []*Route {
 	return slices.Collect(maps.Keys(a.actors))
 }
 
-// WaitsForPeer implements hostapi.Manager.
-func (v managerView) WaitsForPeer() bool {
-	m := v.m
+// WaitsForPeer reports whether any sender of the node waits for credit or a slow link, or an actor for a connection or a next process.
+// It takes the lock of every endpoint.
+func (m *Manager) WaitsForPeer() bool {
 	if m.waiting.Load() > 0 || slices.ContainsFunc(m.awaited.list(), (*Route).expected) {
 		return true
 	}

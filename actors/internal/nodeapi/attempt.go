@@ -4,12 +4,12 @@ import (
 	"context"
 	"time"
 
-	"railyard/internal/bridge/hostapi"
+	"railyard/endpoint"
 )
 
 // attempt is the context of a call whose caller has other targets to try.
 type attempt struct {
-	hostapi.FailFastContext
+	endpoint.FailFastContext
 	connectLimit time.Duration
 }
 
@@ -17,7 +17,7 @@ type attemptKey struct{}
 
 // Attempt is actors.FailFast for calls that also wait no longer than connectLimit for a connection.
 func Attempt(ctx context.Context, connectLimit time.Duration) context.Context {
-	return &attempt{hostapi.FailFastContext{Context: ctx}, connectLimit}
+	return &attempt{endpoint.FailFastContext{Context: ctx}, connectLimit}
 }
 
 // Value implements context.Context.

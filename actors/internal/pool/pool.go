@@ -30,7 +30,7 @@ type Node struct {
 	// PostTo delivers a system message to a local process. Watching reports whether a local process watches a remote one.
 	PostTo   func(p actor.Process, id string, message any)
 	Watching func(watcher, watchee string) bool
-	// CancelOrphanedGets is that of hostapi.Manager.
+	// CancelOrphanedGets is that of endpoint.Manager.
 	CancelOrphanedGets func(into *mem.Tracked)
 }
 

@@ -8,11 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/endpoint/flow/outbound"
-	"railyard/internal/bridge/hostapi"
 )
 
 // stalledRails takes every frame, and never catches up.
-type stalledRails struct{ hostapi.Endpoint }
+type stalledRails struct{ peer }
 
 func (stalledRails) Send(*outbound.Message) (<-chan struct{}, error) { return make(chan struct{}), nil }
 

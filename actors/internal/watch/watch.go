@@ -10,7 +10,6 @@ import (
 
 	"railyard/endpoint"
 	"railyard/endpoint/flow/outbound"
-	"railyard/internal/bridge/hostapi"
 	"railyard/internal/protoactor"
 )
 
@@ -224,7 +223,7 @@ func (t *Outgoing) named(name watchName, match func(*watch) bool) []*watch {
 
 // Down sends Terminated to the watchers of a session that has ended.
 func (t *Outgoing) Down(e *endpoint.Endpoint) {
-	for _, w := range outbound.Holders[*watch](hostapi.Of(e).Outbox()) {
+	for _, w := range outbound.Holders[*watch](endpoint.PeerOf(e).Outbox()) {
 		t.tell(w, actor.TerminatedReason_AddressTerminated)
 	}
 }

@@ -1,4 +1,4 @@
-package hostapi
+package endpoint
 
 import (
 	"context"
@@ -7,6 +7,8 @@ import (
 	"railyard/endpoint/flow/presence"
 	"railyard/wire"
 )
+
+// This file has what a caller's context says about how long, and for which process, it waits.
 
 type failFastKey struct{}
 
@@ -36,22 +38,6 @@ func WaiterOf(ctx context.Context) presence.Kind {
 	}
 	return presence.Call
 }
-
-// InSession is the context of a send that must not wait in its route's waitlist; see outbound.Message.NeedsSession. It has an effect only
-// if a pointer to it is passed to Route.Send itself.
-type InSession struct{ context.Context }
-
-// Need is what a caller needs of a peer. Each includes those before it.
-type Need uint8
-
-const (
-	// NeedsProcess is met unless the peer has exited.
-	NeedsProcess Need = iota
-	// NeedsMemory is met until the peer's last call.
-	NeedsMemory
-	// NeedsApplication is met once the peer has finished starting.
-	NeedsApplication
-)
 
 type processKey struct{}
 
