@@ -11,6 +11,7 @@ import (
 	"railyard/actors/internal/spawn"
 	"railyard/actors/internal/stream"
 	"railyard/endpoint"
+	"railyard/endpoint/flow/outbound"
 	"railyard/internal/base/peerclock"
 	"railyard/internal/protoactor"
 	"railyard/rma"
@@ -116,7 +117,7 @@ func (n *Node) deadLetter(target *actor.PID, message any, sender *actor.PID) {
 }
 
 // returned handles a message that an endpoint, or the wait for one, has given up.
-func (n *Node) returned(to *endpoint.Endpoint, m *endpoint.Outgoing, err error) {
+func (n *Node) returned(to *endpoint.Endpoint, m *outbound.Accepted, err error) {
 	if m.Type.S == awaitedType && to == nil {
 		n.requests.undelivered(n.senderOf(m), nil, rma.Unknown(err))
 	}
@@ -154,7 +155,7 @@ func (n *Node) returned(to *endpoint.Endpoint, m *endpoint.Outgoing, err error) 
 }
 
 // loopBack delivers a message whose address has turned out to be another name of this node.
-func (n *Node) loopBack(m *endpoint.Outgoing, message any) {
+func (n *Node) loopBack(m *outbound.Accepted, message any) {
 	if !m.System {
 		waited := func(sent peerclock.Time) time.Duration { return time.Duration(peerclock.Now() - sent) }
 		headers, _ := codec.ParseHeaders(m.Headers, waited) // this node wrote them
@@ -167,8 +168,8 @@ func (n *Node) loopBack(m *endpoint.Outgoing, message any) {
 	n.inlets.PostSystem(m.Target.S, message)
 }
 
-func (n *Node) senderOf(m *endpoint.Outgoing) *actor.PID {
-	if m.Sender == nil {
+func (n *Node) senderOf(m *outbound.Accepted) *actor.PID {
+	if m.Sender.Cache == nil {
 		return nil
 	}
 	return n.senderPID(m.Sender.S)

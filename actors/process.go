@@ -13,7 +13,7 @@ import (
 
 	"railyard/actors/internal/codec"
 	"railyard/actors/internal/latency"
-	"railyard/endpoint"
+	"railyard/endpoint/flow/outbound"
 	"railyard/internal/base/cause"
 	"railyard/internal/base/peerclock"
 	"railyard/internal/protoactor"
@@ -26,9 +26,9 @@ import (
 //
 // It remembers the type and the sender of the last message, which the next one mostly has as well.
 type process struct {
-	peer   *peer
-	id     string
-	target endpoint.Ref
+	peer *peer
+	id   string
+	name outbound.NameCache // of id
 	// arrived is set if the process stands for a caller whose request came straight from its node. Replies say how long they took.
 	arrived peerclock.Time
 
@@ -42,16 +42,13 @@ type process struct {
 // senderRef holds no PID, because that would keep a stopped actor in memory.
 type senderRef struct {
 	address, id string
-	ref         *endpoint.Ref
+	ref         outbound.Name
 }
 
 var _ actor.Process = (*process)(nil)
 
 func newProcess(p *peer, id string) *process {
-	if isFuture(id) {
-		return &process{peer: p, id: id, target: *endpoint.NewRefOnce(id)}
-	}
-	return &process{peer: p, id: id, target: *endpoint.NewRef(id)}
+	return &process{peer: p, id: id, name: outbound.NameCache{Once: isFuture(id)}}
 }
 
 // SendUserMessage implements actor.Process. Without credit it waits as Config.SendWait describes, and no longer than a request's
@@ -72,7 +69,7 @@ func (p *process) SendUserMessage(pid *actor.PID, message any) {
 	if err != nil {
 		p.notSent(pid, l, err)
 	}
-	p.settled(!o.Overflow) // the framework's own replies are refusals
+	p.settled(o.Wait != outbound.Overflow) // the framework's own replies are refusals
 }
 
 // Remote implements local.Remote.
@@ -119,27 +116,29 @@ func (p *process) sendSystem(pid *actor.PID, message any) {
 	}
 }
 
-func (p *process) trySystem(l letter, receipt *endpoint.Receipt) error {
+func (p *process) trySystem(l letter, receipt *outbound.Receipt) error {
 	o := takeOutgoing()
 	defer o.free()
 	if err := p.prepare(o, l); err != nil {
 		return err
 	}
 	o.Receipt = receipt
-	return p.peer.route.TrySend(&o.Outgoing)
+	return p.peer.route.TrySend(&o.Message)
 }
 
 // preparePlain is prepare for a plain Send: see Config.SendWait and Config.MaxOverflow.
 func (p *process) preparePlain(o *outgoing, l letter) error {
-	o.Receipt, o.Overflow = p.peer.node.requests.sending(l, p), mustNotWait(l)
-	o.Patient = !o.Overflow
+	o.Receipt, o.Wait = p.peer.node.requests.sending(l, p), outbound.Plain
+	if mustNotWait(l) {
+		o.Wait = outbound.Overflow
+	}
 	return p.prepare(o, l)
 }
 
 // send passes a plain Send to the route.
 func (p *process) send(o *outgoing, sender *actor.PID) error {
-	err := p.peer.route.TrySend(&o.Outgoing)
-	if err != nil && !o.Overflow && errors.Is(err, rma.ErrWindowFull) {
+	err := p.peer.route.TrySend(&o.Message)
+	if err != nil && o.Wait != outbound.Overflow && errors.Is(err, rma.ErrWindowFull) {
 		err = p.sendWithCredit(o, sender)
 	}
 	return err
@@ -151,10 +150,10 @@ func (p *process) sendWithCredit(o *outgoing, sender *actor.PID) error {
 	ctx, done, wait := n.requests.waitContext(sender)
 	defer done()
 	if !wait {
-		o.Patient = false
-		return p.peer.route.TrySend(&o.Outgoing)
+		o.Wait = outbound.NoWait
+		return p.peer.route.TrySend(&o.Message)
 	}
-	err := p.peer.route.Post(ctx, &o.Outgoing, cmp.Or(n.cfg.SendWait, forever), n.inlets.Awaited)
+	err := p.peer.route.Post(ctx, &o.Message, cmp.Or(n.cfg.SendWait, forever), n.inlets.Awaited)
 	switch {
 	case ctx.Err() != nil && n.ctx.Err() != nil:
 		return cause.Of(err, rma.ErrShutdown)
@@ -172,7 +171,7 @@ func (p *process) sendWithin(ctx context.Context, l letter) error {
 	if err := p.prepare(o, l); err != nil {
 		return err
 	}
-	o.Receipt, o.Patient = p.peer.node.requests.sending(l, p), true
+	o.Receipt, o.Wait = p.peer.node.requests.sending(l, p), outbound.Plain
 	defer p.settled(true)
 	if err := p.peer.checkAvailable(ctx, o); err != nil {
 		return err
@@ -187,8 +186,8 @@ func (p *process) sendOrQueue(l letter) error {
 	if err := p.prepare(o, l); err != nil {
 		return err
 	}
-	o.Overflow = true
-	return p.peer.route.TrySend(&o.Outgoing)
+	o.Wait = outbound.Overflow
+	return p.peer.route.TrySend(&o.Message)
 }
 
 // mustNotWait reports whether the message is one of the framework's replies. They are sent from goroutines that serve every peer.
@@ -202,7 +201,7 @@ func mustNotWait(l letter) bool {
 
 // outgoing is a message with the memory that it is written in.
 type outgoing struct {
-	endpoint.Outgoing
+	outbound.Message
 	payload, headers []byte
 }
 
@@ -213,7 +212,7 @@ func takeOutgoing() *outgoing { return outgoings.Get().(*outgoing) }
 // free gives the memory back. The endpoint keeps none of it: what is larger is in memory of its
 // own.
 func (o *outgoing) free() {
-	o.Outgoing = endpoint.Outgoing{}
+	o.Message = outbound.Message{}
 	outgoings.Put(o)
 }
 
@@ -255,7 +254,7 @@ func (p *process) prepare(o *outgoing, l letter) error {
 		o.Headers = o.headers
 	}
 	o.System = l.system
-	o.Target, o.Sender = &p.target, p.senderOf(l.sender)
+	o.Target, o.Sender = outbound.Name{S: p.id, Cache: &p.name}, p.senderOf(l.sender)
 	return nil
 }
 
@@ -321,9 +320,9 @@ func (p *process) writeWith(o *outgoing, s codec.Serializer, message any) error 
 	return nil
 }
 
-func (p *process) senderOf(pid *actor.PID) *endpoint.Ref {
+func (p *process) senderOf(pid *actor.PID) outbound.Name {
 	if pid == nil {
-		return nil
+		return outbound.Name{}
 	}
 	if last := p.lastSender.Load(); last != nil && last.id == pid.Id && last.address == pid.Address {
 		return last.ref

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"railyard/endpoint"
+	"railyard/endpoint/flow/outbound"
 	"railyard/endpoint/session"
 	"railyard/internal/base/escape"
 )
@@ -97,8 +98,8 @@ func (n *Node) tellRefused(from *endpoint.Endpoint, d *session.Delivery, cause e
 		}
 	}
 	// Where too much waits already, or the peer is gone, it is known here alone.
-	_ = n.peer(from.Address()).route.TrySend(&endpoint.Outgoing{Overflow: true,
-		Target: endpoint.NewRefOnce(noticeTarget), Type: endpoint.NewRefOnce(noticeType), Payload: r.append(nil)})
+	_ = n.peer(from.Address()).route.TrySend(&outbound.Message{Wait: outbound.Overflow,
+		Target: outbound.NewNameOnce(noticeTarget), Type: outbound.NewNameOnce(noticeType), Payload: r.append(nil)})
 }
 
 // refusedThere makes a dead letter of what a peer has refused. Its sender, if it has one, hears of it from the peer.

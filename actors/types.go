@@ -9,12 +9,12 @@ import (
 	"google.golang.org/protobuf/runtime/protoiface"
 	"google.golang.org/protobuf/runtime/protoimpl"
 
-	"railyard/endpoint"
+	"railyard/endpoint/flow/outbound"
 )
 
 // sentType is what is known of a type of messages that go to a peer.
 type sentType struct {
-	ref *endpoint.Ref
+	ref outbound.Name
 	// made is the Go type of generated messages, by which one is known at a glance. Nil: others, of which several types may have one.
 	made reflect.Type
 	// whole: no field is required, so that none needs to be looked for.
@@ -41,7 +41,7 @@ func (p *peer) messageType(m protoreflect.Message) *sentType {
 	if t, ok := p.messages.Get(d); ok {
 		return t
 	}
-	t := &sentType{ref: endpoint.NewRef(string(d.FullName())), whole: !requires(d, map[protoreflect.MessageDescriptor]bool{})}
+	t := &sentType{ref: outbound.NewName(string(d.FullName())), whole: !requires(d, map[protoreflect.MessageDescriptor]bool{})}
 	if info, ok := m.Type().(*protoimpl.MessageInfo); ok && info.GoReflectType == reflect.TypeOf(m.Interface()) {
 		t.made = info.GoReflectType
 		if methods := m.ProtoMethods(); methods != nil && t.whole && !nests(d) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/endpoint/flow/outbound"
 	"railyard/endpoint/session"
 	"railyard/rail/railtest"
 	"railyard/rma"
@@ -15,7 +16,7 @@ import (
 func BenchmarkSendAndWrite(b *testing.B) {
 	g := newGround(b, railtest.KindPipe, 1)
 	e, here, there, s := benchPair(b, g, rma.NewTable(nil, 0))
-	m := &Outgoing{Target: NewRef("target"), Type: NewRef("type"), Payload: make([]byte, 64)}
+	m := &outbound.Message{Target: outbound.NewName("target"), Type: outbound.NewName("type"), Payload: make([]byte, 64)}
 	var out, back rma.Gather
 	var fx []session.Effect
 	b.ReportAllocs()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/endpoint/flow/outbound"
 	"railyard/rail"
 )
 
@@ -16,7 +17,7 @@ func TestABusyReaderIsNoFailedRail(t *testing.T) {
 		bd.measureRails()
 		before := bd.generations()
 		bd.b.delay.Store(int64(3 * time.Second))
-		require.NoError(t, bd.a.Route(bd.b.Address()).Send(t.Context(), &Outgoing{Target: NewRef("slow"), Type: NewRef("text")}))
+		require.NoError(t, bd.a.Route(bd.b.Address()).Send(t.Context(), &outbound.Message{Target: outbound.NewName("slow"), Type: outbound.NewName("text")}))
 		pass(100 * time.Millisecond)
 		bd.back().probeRails()
 		require.NoError(t, bd.ab.Flush(t.Context()))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/endpoint/flow/outbound"
 	"railyard/rma"
 )
 
@@ -18,7 +19,7 @@ func post(t *testing.T, r *Route, target string, n int) {
 			b = make([]byte, 100<<10)
 		}
 		stamp(target, uint64(i), b)
-		require.NoError(t, r.TrySend(&Outgoing{Target: NewRef(target), Type: NewRef(numberedType), Payload: b}))
+		require.NoError(t, r.TrySend(&outbound.Message{Target: outbound.NewName(target), Type: outbound.NewName(numberedType), Payload: b}))
 	}
 }
 

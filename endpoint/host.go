@@ -19,10 +19,10 @@ type Host interface {
 	// the batch is lost.
 	Deliver(from *Endpoint, batch []session.Delivery)
 	// Marshal encodes the message of an rma.Notify option, for an actor at the peer.
-	Marshal(pid rma.PID, message any) (*Outgoing, error)
+	Marshal(pid rma.PID, message any) (*outbound.Message, error)
 	// Undelivered reports an outgoing message that is not known to have arrived and will not be sent again. to is nil if no endpoint ever
 	// took it.
-	Undelivered(to *Endpoint, m *Outgoing, err error)
+	Undelivered(to *Endpoint, m *outbound.Accepted, err error)
 	// EndpointUp is called when a peer's first rail is up. EndpointDown is called once, when the endpoint has ended.
 	EndpointUp(e *Endpoint)
 	EndpointDown(e *Endpoint, cause error)

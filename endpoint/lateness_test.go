@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/endpoint/flow/outbound"
 	"railyard/rail"
 	"railyard/rail/railtest"
 	"railyard/rma"
@@ -81,7 +82,7 @@ func (k *lateReaderKind) delay(first, others time.Duration) {
 func (bd *bed) untilRailDown(limit time.Duration) time.Duration {
 	began := time.Now()
 	for time.Since(began) < limit && len(bd.a.events.of(rail.RailDown)) == 0 {
-		require.NoError(bd.t, bd.a.Route(bd.b.Address()).Send(bd.t.Context(), &Outgoing{Target: NewRef("sink"), Type: NewRef("text")}))
+		require.NoError(bd.t, bd.a.Route(bd.b.Address()).Send(bd.t.Context(), &outbound.Message{Target: outbound.NewName("sink"), Type: outbound.NewName("text")}))
 		bd.ab.probeRails()
 		pass(25 * time.Millisecond)
 	}
@@ -164,7 +165,7 @@ func TestAHungReaderLosesItsRail(t *testing.T) {
 		virtually(t, func(t *testing.T) {
 			bd := new(lateReaderKind).bed(t, rails)
 			bd.b.delay.Store(int64(15 * time.Second))
-			require.NoError(t, bd.a.Route(bd.b.Address()).Send(t.Context(), &Outgoing{Target: NewRef("slow"), Type: NewRef("text")}))
+			require.NoError(t, bd.a.Route(bd.b.Address()).Send(t.Context(), &outbound.Message{Target: outbound.NewName("slow"), Type: outbound.NewName("text")}))
 			pass(9 * time.Second)
 			bd.b.delay.Store(0)
 			require.Empty(t, bd.a.events.of(rail.RailSuspect))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/endpoint/flow/outbound"
 	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rail/paths"
@@ -372,7 +373,7 @@ func TestRailWorksThroughNATAndAProxy(t *testing.T) {
 	}
 	require.Equal(t, f.address(), e.Rails()[0].Remote)
 	require.Empty(t, a.events.of(rail.RailNeverUp), "its device is known to be behind the forwarder: it is not dialed beside it")
-	require.NoError(t, b.Route(a.Address()).TrySend(&Outgoing{Target: NewRef("x"), Type: NewRef("text")}), "the other way goes over the same rail")
+	require.NoError(t, b.Route(a.Address()).TrySend(&outbound.Message{Target: outbound.NewName("x"), Type: outbound.NewName("text")}), "the other way goes over the same rail")
 	eventually(t, "it arrives", func() (bool, any) { return a.arrived("x") > 0 || b.peer(a.Address()).Stats().MessagesSent == 1, nil })
 	require.Empty(t, a.downCauses())
 }

@@ -20,7 +20,7 @@ type notificationGate struct {
 }
 
 // gateFor returns the gate for a notification to an actor at address, or nil if it needs none.
-func (e *Endpoint) gateFor(address string, m *Outgoing) session.Gate {
+func (e *Endpoint) gateFor(address string, m *outbound.Message) session.Gate {
 	if m.System {
 		return nil
 	}
@@ -28,10 +28,8 @@ func (e *Endpoint) gateFor(address string, m *Outgoing) session.Gate {
 	if address != "" && address != e.address && e.m.Route(address).Endpoint() != e {
 		unverified = address
 	}
-	var msg outbound.Message
-	m.convert(&msg)
 	g := &notificationGate{e: e}
-	g.n.Init(m.Target.S, msg.Cost(), unverified)
+	g.n.Init(m.Target.S, m.Cost(), unverified)
 	return g
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"railyard/endpoint/flow/outbound"
 	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rma"
@@ -71,7 +72,7 @@ func openWork(bd *bed) *pendingWork {
 func (c *pendingWork) send(size int) {
 	payload := make([]byte, size)
 	stamp("crowd", c.sent, payload)
-	err := c.bd.a.Route(c.bd.b.Address()).TrySend(&Outgoing{Target: NewRef("crowd"), Type: NewRef(numberedType), Payload: payload})
+	err := c.bd.a.Route(c.bd.b.Address()).TrySend(&outbound.Message{Target: outbound.NewName("crowd"), Type: outbound.NewName(numberedType), Payload: payload})
 	require.NoError(c.bd.t, err)
 	c.sent++
 }
@@ -272,7 +273,7 @@ func connectBoth(t *testing.T, kind string) {
 			for i := range uint64(5) { // the first messages find no endpoint yet
 				payload := make([]byte, leastStamp)
 				stamp("first", i, payload)
-				err := from.Route(to.Address()).TrySend(&Outgoing{Target: NewRef("first"), Type: NewRef(numberedType), Payload: payload})
+				err := from.Route(to.Address()).TrySend(&outbound.Message{Target: outbound.NewName("first"), Type: outbound.NewName(numberedType), Payload: payload})
 				if err != nil {
 					from.reportViolation(err)
 				}

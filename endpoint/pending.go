@@ -86,11 +86,11 @@ type losses struct {
 }
 
 // noteLoss follows each message that is reported as undelivered.
-func (m *Manager) noteLoss(o *Outgoing, cause error) {
+func (m *Manager) noteLoss(o *outbound.Accepted, cause error) {
 	if !m.phase.Begun() {
 		return
 	}
-	if m.pending(Letter{Target: o.Target.S, Sender: o.Sender.name().S, Type: o.Type.S, Payload: o.Payload}) != Owed {
+	if m.pending(letterOf(o)) != Owed {
 		return
 	}
 	l := &m.losses

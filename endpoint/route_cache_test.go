@@ -13,7 +13,7 @@ import (
 
 // sendOne sends one message to an address.
 func sendOne(t *testing.T, r *Route) {
-	require.NoError(t, r.TrySend(&Outgoing{Target: NewRef("x"), Type: NewRef("t"), Payload: []byte("hello")}))
+	require.NoError(t, r.TrySend(&outbound.Message{Target: outbound.NewName("x"), Type: outbound.NewName("t"), Payload: []byte("hello")}))
 }
 
 func cachedRoutes(m *Manager) int {
@@ -82,7 +82,7 @@ func TestADroppedRouteIsUsedAgain(t *testing.T) {
 					r := []*Route{old, next}[i%2]
 					p := make([]byte, leastStamp)
 					stamp("t", uint64(i), p)
-					require.NoError(t, r.TrySend(&Outgoing{Target: NewRef("t"), Type: NewRef(numberedType), Payload: p}))
+					require.NoError(t, r.TrySend(&outbound.Message{Target: outbound.NewName("t"), Type: outbound.NewName(numberedType), Payload: p}))
 					pass(time.Duration(i) * time.Millisecond)
 				}
 				pass(time.Second)
@@ -97,10 +97,10 @@ func TestADroppedRouteIsUsedAgain(t *testing.T) {
 }
 
 // numberedMessage returns a numbered message to one target.
-func numberedMessage(seq uint64) *Outgoing {
+func numberedMessage(seq uint64) *outbound.Message {
 	p := make([]byte, leastStamp)
 	stamp("t", seq, p)
-	return &Outgoing{Target: NewRef("t"), Type: NewRef(numberedType), Payload: p}
+	return &outbound.Message{Target: outbound.NewName("t"), Type: outbound.NewName(numberedType), Payload: p}
 }
 
 // Messages to two addresses of one node keep their order, whichever address is identified first.
@@ -133,9 +133,7 @@ func TestASilentAddressDelaysOthersBriefly(t *testing.T) {
 		a, b, _ := virtualNodes(t, time.Millisecond)
 		e := connectTo(t, a, b.Address())
 		silent := a.Route("192.0.2.1:1")
-		var held outbound.Message
-		numberedMessage(0).convert(&held)
-		_, err := a.lobby.lock().Send(a.now(), silent.state, &held) // no resolver starts, as if its dial hung
+		_, err := a.lobby.lock().Send(a.now(), silent.state, numberedMessage(0)) // no resolver starts, as if its dial hung
 		a.lobby.unlock()
 		require.NoError(t, err)
 		began := time.Now()
@@ -149,11 +147,11 @@ func TestASilentAddressDelaysOthersBriefly(t *testing.T) {
 // resender is a Host that sends every undelivered message again.
 type resender struct {
 	Host
-	again func(m *Outgoing) error
+	again func(m *outbound.Message) error
 	came  int
 }
 
-func (r *resender) Undelivered(to *Endpoint, m *Outgoing, err error) {
+func (r *resender) Undelivered(to *Endpoint, m *outbound.Accepted, err error) {
 	r.came++
 	if r.again(numberedMessage(0)) != nil { // the node is shutting down
 		r.Host.Undelivered(to, m, err)
@@ -170,7 +168,7 @@ func TestResentMessageStartsANewSearch(t *testing.T) {
 			c.OutageLimit = time.Second
 			host.Host, c.Host = c.Host, host
 		})
-		host.again = func(m *Outgoing) error { return a.Route(g.far[0].Address).TrySend(m) }
+		host.again = func(m *outbound.Message) error { return a.Route(g.far[0].Address).TrySend(m) }
 		require.NoError(t, host.again(numberedMessage(0)))
 		pass(3500 * time.Millisecond)
 		require.Equal(t, 3, host.came, "once for each second of looking")

@@ -20,7 +20,7 @@ func TestThePauseEndsWithTheContext(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), timeout)
 			defer cancel()
 			began := time.Now()
-			m := &Outgoing{Target: NewRef("x"), Type: NewRef("t"), Payload: make([]byte, 17<<20), Patient: true}
+			m := &outbound.Message{Target: outbound.NewName("x"), Type: outbound.NewName("t"), Payload: make([]byte, 17<<20), Wait: outbound.Plain}
 			require.NoError(t, a.Route(b.Address()).Send(ctx, m), "the message was taken before the pause")
 			require.Equal(t, min(timeout, outbound.MaxPause), time.Since(began))
 		})
@@ -31,8 +31,8 @@ func TestASendWaitsForSpaceInTheLobby(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		a, b, _ := virtualNodes(t, 20*time.Millisecond)
 		r := a.Route(b.Address())
-		large := func() *Outgoing {
-			return &Outgoing{Target: NewRefOnce("x"), Type: NewRef("t"), Payload: make([]byte, a.Manager.cfg.Session.Window/4)}
+		large := func() *outbound.Message {
+			return &outbound.Message{Target: outbound.NewNameOnce("x"), Type: outbound.NewName("t"), Payload: make([]byte, a.Manager.cfg.Session.Window/4)}
 		}
 		require.NoError(t, r.TrySend(large()))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)

@@ -11,6 +11,7 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
 
+	"railyard/endpoint/flow/outbound"
 	"railyard/internal/base/shutdown"
 	"railyard/rail/railtest"
 	"railyard/rma"
@@ -58,7 +59,7 @@ func TestShutdownBeforeTheFirstDialSucceeds(t *testing.T) {
 					fault(c)
 				}
 				for i := range 5 {
-					require.NoError(t, a.Route(address).TrySend(&Outgoing{Target: NewRef("x"), Type: NewRef("t"), Payload: make([]byte, i)}))
+					require.NoError(t, a.Route(address).TrySend(&outbound.Message{Target: outbound.NewName("x"), Type: outbound.NewName("t"), Payload: make([]byte, i)}))
 				}
 				pass(700 * time.Millisecond)
 				took, err := a.timeShutdown(t, time.Minute)

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"railyard/endpoint/flow/outbound"
 	"railyard/endpoint/session"
 	"railyard/rma"
 )
@@ -39,7 +40,7 @@ func TestWaitEndsWithItsContext(t *testing.T) {
 	for range 100 {
 		require.NoError(t, e.Put(t.Context(), key, 0, data))
 	}
-	require.NoError(t, e.send(&Outgoing{Target: NewRef("somebody"), Type: NewRef("type"), Payload: data}))
+	require.NoError(t, e.send(&outbound.Message{Target: outbound.NewName("somebody"), Type: outbound.NewName("type"), Payload: data}))
 	<-far.busy
 	op := e.StartPut(key, 0, data)
 	ctx, done := context.WithTimeout(t.Context(), 50*time.Millisecond)
@@ -90,7 +91,7 @@ func TestConcurrentPutsMessagesAndCancels(t *testing.T) {
 				ctx, done := context.WithTimeout(t.Context(), 20*time.Second)
 				switch who {
 				case 6:
-					assert.NoError(t, e.send(&Outgoing{Target: NewRef("somebody"), Type: NewRef("type"), Payload: data}))
+					assert.NoError(t, e.send(&outbound.Message{Target: outbound.NewName("somebody"), Type: outbound.NewName("type"), Payload: data}))
 				case 7:
 					assert.NoError(t, e.StartPut(key, uint64(who*8), data).Cancel(ctx))
 				default:

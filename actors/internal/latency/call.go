@@ -15,12 +15,12 @@ type Call struct {
 	began atomic.Int64 // a peerclock.Time; 0 before Begin and after the end. It publishes the other fields.
 
 	route   *endpoint.Route
-	receipt *endpoint.Receipt
+	receipt *outbound.Receipt
 	actor   string
 }
 
 // Begin starts timing a request that is about to be sent with the receipt. It is called at most once.
-func (c *Call) Begin(route *endpoint.Route, receipt *endpoint.Receipt, actor string) {
+func (c *Call) Begin(route *endpoint.Route, receipt *outbound.Receipt, actor string) {
 	c.route, c.receipt, c.actor = route, receipt, actor
 	c.began.Store(int64(peerclock.Now()))
 }
@@ -49,7 +49,7 @@ func (c *Call) divide(p *peer, began, now peerclock.Time, headers []byte) snapsh
 	total := max(time.Duration(now-began), 0)
 	call := snapshot.Call{Peer: c.route.Address(), Actor: c.actor}
 	parts := &call.Parts
-	waited, waiting, size := (*outbound.Receipt)(c.receipt).Transit()
+	waited, waiting, size := c.receipt.Transit()
 	if waiting {
 		waited = total
 	}
@@ -59,7 +59,7 @@ func (c *Call) divide(p *peer, began, now peerclock.Time, headers []byte) snapsh
 	rest := total - parts.Credit
 	if target, ok := served(headers); ok {
 		parts.Target = min(target, rest)
-	} else if !waiting && c.receipt.Endpoint() != nil { // otherwise it has never left
+	} else if !waiting && endpoint.AcceptedBy(c.receipt) != nil { // otherwise it has never left
 		call.Estimated, parts.Target = true, p.pathAt(now).target(now, rest, size)
 	}
 	parts.Network = rest - parts.Target

@@ -48,7 +48,7 @@ func (p *peer) copy() *stats {
 
 // peerOf returns the peer that a call counts for.
 func (r *Recorder) peerOf(c *Call) *peer {
-	e := c.receipt.Endpoint()
+	e := endpoint.AcceptedBy(c.receipt)
 	if e == nil {
 		if e = c.route.Endpoint(); e == nil {
 			return &r.others

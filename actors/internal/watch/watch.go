@@ -20,7 +20,7 @@ type Node struct {
 	IsLocal func(address string) bool
 	Outward func(*actor.PID) *actor.PID
 	// Send sends a system message to a remote actor. Endpoint returns the session that an address leads to, or nil.
-	Send     func(to *actor.PID, message any, receipt *endpoint.Receipt) error
+	Send     func(to *actor.PID, message any, receipt *outbound.Receipt) error
 	Endpoint func(address string) *endpoint.Endpoint
 	// Post and PostTo deliver a system message to a local process.
 	Post   func(id string, message any)
@@ -58,14 +58,12 @@ type watch struct {
 	// who is the watchee as the watcher knows it.
 	who *actor.PID
 	// sent names the epoch that the watch belongs to.
-	sent endpoint.Receipt
+	sent outbound.Receipt
 	// unwatched are the receipts of Unwatch messages to other addresses, which may prove to be the same node's. Owner: Outgoing.mu.
-	unwatched []*endpoint.Receipt
+	unwatched []*outbound.Receipt
 }
 
 func (w *watch) name() watchName { return watchName{w.watcher, w.who.Id} }
-
-func (w *watch) receipt() *outbound.Receipt { return (*outbound.Receipt)(&w.sent) }
 
 // Watch sends a local watcher's Watch, and records it.
 func (t *Outgoing) Watch(who, watcher *actor.PID) {
@@ -83,13 +81,13 @@ func (t *Outgoing) add(w *watch) (kept *watch, crowded bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, other := range t.byName[w.name()] {
-		if e := other.sent.Endpoint(); other.who.Address == w.who.Address && (e == nil || e.Err() == nil) {
+		if e := endpoint.AcceptedBy(&other.sent); other.who.Address == w.who.Address && (e == nil || e.Err() == nil) {
 			other.unwatched = nil
 			return other, false
 		}
 	}
 	t.byName[w.name()] = append(t.byName[w.name()], w)
-	w.receipt().Hold(w)
+	w.sent.Hold(w)
 	t.size++
 	if t.size < t.sweepAt {
 		return w, false
@@ -119,7 +117,7 @@ func (t *Outgoing) take(w *watch) bool {
 		if other != w {
 			continue
 		}
-		w.receipt().Release()
+		w.sent.Release()
 		t.size--
 		if len(list) == 1 {
 			delete(t.byName, w.name())
@@ -137,7 +135,7 @@ func (t *Outgoing) tell(w *watch, why actor.TerminatedReason) {
 		return
 	}
 	for _, receipt := range w.unwatched {
-		if e := receipt.Endpoint(); e != nil && e == w.sent.Endpoint() {
+		if e := endpoint.AcceptedBy(receipt); e != nil && e == endpoint.AcceptedBy(&w.sent) {
 			return
 		}
 	}
@@ -154,9 +152,9 @@ func (t *Outgoing) Unwatch(who, watcher *actor.PID) {
 	if watcher == nil {
 		return
 	}
-	to, receipt := t.node.Endpoint(who.Address), new(endpoint.Receipt)
+	to, receipt := t.node.Endpoint(who.Address), new(outbound.Receipt)
 	same := func(w *watch) bool {
-		on := w.sent.Endpoint()
+		on := endpoint.AcceptedBy(&w.sent)
 		if on == nil || to == nil {
 			w.unwatched = append(w.unwatched[max(len(w.unwatched)-maxUnwatched, 0):], receipt)
 		}
@@ -176,21 +174,21 @@ const maxUnwatched = 16
 
 // Terminated handles a peer's report that one of its actors has stopped.
 func (t *Outgoing) Terminated(from *endpoint.Endpoint, watcher string, m *actor.Terminated) {
-	for _, w := range t.named(watchName{watcher, m.Who.GetId()}, func(w *watch) bool { return w.sent.Endpoint() == from }) {
+	for _, w := range t.named(watchName{watcher, m.Who.GetId()}, func(w *watch) bool { return endpoint.AcceptedBy(&w.sent) == from }) {
 		t.tell(w, m.Why)
 	}
 }
 
 // Failed ends the watch whose Watch will not arrive. That had reached an endpoint, or still has its receipt.
-func (t *Outgoing) Failed(watcher, watchee string, to *endpoint.Endpoint, receipt *endpoint.Receipt) {
-	sent := func(w *watch) bool { return w.sent.Endpoint() == to && (to != nil || &w.sent == receipt) }
+func (t *Outgoing) Failed(watcher, watchee string, to *endpoint.Endpoint, receipt *outbound.Receipt) {
+	sent := func(w *watch) bool { return endpoint.AcceptedBy(&w.sent) == to && (to != nil || &w.sent == receipt) }
 	for _, w := range t.named(watchName{watcher, watchee}, sent) {
 		t.tell(w, actor.TerminatedReason_AddressTerminated)
 	}
 }
 
 // Forget removes a watch whose Watch has gone to a local actor after all, because the address is this node's.
-func (t *Outgoing) Forget(watcher, watchee string, receipt *endpoint.Receipt) {
+func (t *Outgoing) Forget(watcher, watchee string, receipt *outbound.Receipt) {
 	for _, w := range t.named(watchName{watcher, watchee}, func(w *watch) bool { return &w.sent == receipt }) {
 		t.take(w)
 	}

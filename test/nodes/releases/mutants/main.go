@@ -44,7 +44,7 @@ var mutants = []mutant{
 		"actors/shutdown.go", "spawned := s.endSpawning(ctx)",
 		"if «on» { ended, end := context.WithCancel(ctx); end(); ctx = ended }; «old»"},
 	{"call-outlives-shutdown", "server/none/runs-on", "outlives",
-		"endpoint/route.go", "var msg outbound.Message\n\tm.convert(&msg)\n\tswitch {",
+		"endpoint/route.go", "msg := *m // its Wait changes",
 		"if «on» { defer time.Sleep(10 * time.Second) }; «old»"},
 	{"jobs-outlive-their-worker", "dispatcher/restarted/runs-on", "strays",
 		"endpoint/flow/outbound/returns.go", "func Carriable(target string) bool {", "«old» if «on» { return true };"},
