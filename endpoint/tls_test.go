@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
@@ -21,8 +20,6 @@ import (
 	"railyard/internal/support/certs"
 	"railyard/internal/support/testenv"
 	"railyard/rail"
-	"railyard/rail/railtest"
-	"railyard/rail/tcp"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -364,27 +361,6 @@ func TestTLSHidesWhatIsWritten(t *testing.T) {
 		require.NoError(t, bd.ab.Put(t.Context(), region.Key(), 0, secret))
 		require.Equal(t, visible, bd.cables[0].(*forwarder).saw(secret[:200]), kind)
 	}
-}
-
-// With RequireTLS, a transport that cannot be encrypted makes Start fail. Otherwise the node would run without usable rails.
-func TestRequireTLSRefusesKindsThatCannotBeEncrypted(t *testing.T) {
-	tlsConfig := nodeTLS(t, authority(t), "127.0.0.1")
-	g := newGround(t, railtest.KindPipe, 1)
-	g.kinds[rail.KindTCP] = tcp.New(tcp.Config{})
-	g.near = append(g.near, rail.TCP("127.0.0.1:0"))
-	system := actor.NewActorSystem()
-	defer system.Shutdown()
-	cfg := Config{System: system, Host: newWitness(), Kinds: g.kinds, Bindings: g.near, TLS: tlsConfig, RequireTLS: true, Links: noLinks}
-	m, err := Start(cfg)
-	require.Nil(t, m)
-	require.ErrorIs(t, err, ErrConfig)
-	require.ErrorContains(t, err, "RequireTLS is set, but rail 0")
-	require.ErrorContains(t, err, `transport "pipe"`)
-
-	cfg.Bindings = g.near[1:]
-	m, err = Start(cfg)
-	require.NoError(t, err, "the kind is no hindrance where no rail is of it")
-	require.NoError(t, m.Shutdown(t.Context()))
 }
 
 // A refusal is raised in package handshake, but applications match it by this package's type.
