@@ -7,13 +7,13 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors/internal/nodeapi"
-	"railyard/internal/bridge/groupapi"
 	"railyard/rma"
+	"railyard/wire"
 )
 
 // countCall records the result of Ask or AskAsync. It leaves out the framework's own calls, and the attempts of a call to a grain.
 func (n *Node) countCall(ctx context.Context, to *actor.PID, err error) {
-	if id := to.GetId(); id != nodeapi.PlacementID && id != nodeapi.ClaimsID && !groupapi.IsHost(id) && !nodeapi.IsAttempt(ctx) {
+	if id := to.GetId(); id != nodeapi.PlacementID && id != nodeapi.ClaimsID && !wire.IsGroupHost(id) && !nodeapi.IsAttempt(ctx) {
 		n.hooks.Outcomes.Count(outcomeOf(ctx, err))
 	}
 }

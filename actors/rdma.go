@@ -5,7 +5,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/internal/bridge/verbsapi"
 	"railyard/rail"
 	"railyard/rail/verbs"
 	"railyard/snapshot"
@@ -54,7 +53,7 @@ func (n *Node) bindings() []rail.Binding {
 
 // logRDMALibrary logs the version of rdma-core if there is a verbs rail, and warns if a feature is switched off because of it.
 func (n *Node) logRDMALibrary(bindings []rail.Binding) {
-	switch text, limited := verbsapi.Verbs.DescribeLibrary(bindings); {
+	switch text, limited := verbs.DescribeLibrary(bindings); {
 	case limited:
 		n.log.Warn("RDMA is limited to avoid bugs of its library", zap.String("library", text))
 	case text != "":

@@ -8,16 +8,16 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/actors"
-	"railyard/internal/bridge/groupapi"
 	"railyard/rma"
 	"railyard/supervision"
+	"railyard/wire"
 )
 
 // A kind from Store.Kind starts a host, whose id ends in hostSuffix. The member is its child. The owner and other hosts call it with
 // a request as one line of JSON, and it answers with a reply as JSON. Nodes of different releases exchange these, so fields and
 // operations are only added.
 const (
-	hostSuffix = groupapi.HostSuffix
+	hostSuffix = wire.GroupHostSuffix
 	memberName = "member"
 
 	opJoin    = "join"    // start the member, with Group, Rank and Ranks

@@ -23,7 +23,7 @@ var (
 	// ErrOutcomeUnknown means that an operation, message, request or spawn has left this node, and that the peer has not confirmed it.
 	// It may have taken effect. The local buffer is free, but a put may still land until the target revokes the region or a new
 	// session begins. It comes with its cause.
-	ErrOutcomeUnknown = errors.New("outcome unknown")
+	ErrOutcomeUnknown = cause.ErrOutcomeUnknown
 	// ErrPeerRestarted means that the peer is a new process, and its old keys are invalid.
 	ErrPeerRestarted = errors.New("the peer has restarted")
 	// ErrEndpointDown means that the session has ended. Connect again for a new endpoint.
@@ -33,7 +33,7 @@ var (
 	// ErrTooLarge means that a message, name, header or operation exceeds its size limit.
 	ErrTooLarge = errors.New("size limit exceeded")
 	// ErrWindowFull means that a send timed out waiting for flow-control credit, or that Config.MaxOpen operations are in flight.
-	ErrWindowFull = errors.New("flow-control window is full")
+	ErrWindowFull = cause.ErrWindowFull
 	// ErrShutdown means that the node is shutting down.
 	ErrShutdown = errors.New("this node is shutting down")
 	// ErrMalformed means that a key or request is invalid, or that a put failed its checksum on two connections, as it does if its

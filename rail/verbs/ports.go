@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"strings"
 
-	"railyard/internal/bridge/verbsapi"
+	"railyard/rail/nic"
 )
 
 // sysfs is where the kernel describes its RDMA devices.
@@ -163,7 +163,7 @@ func (p *Port) readAddress(dir string) {
 		if !c.selectIndex(dir, i) || p.Ethernet && gidType(dir, i) != roceV2 {
 			continue
 		}
-		if c.GID.rank() == verbsapi.RoutableIPv4 && c.hasLocalGID() { // none is better, and each connection searches a table of hundreds
+		if c.GID.rank() == nic.RoutableIPv4 && c.hasLocalGID() { // none is better, and each connection searches a table of hundreds
 			*p = c
 			return
 		}
@@ -193,7 +193,7 @@ func (p Port) hasLocalGID() bool {
 	return true
 }
 
-func (g GID) rank() verbsapi.Rank { return verbsapi.RankOf(netip.AddrFrom16(g)) }
+func (g GID) rank() nic.Rank { return nic.RankOf(netip.AddrFrom16(g)) }
 
 func parseGID(text string) (GID, bool) {
 	raw, err := hex.DecodeString(strings.ReplaceAll(text, ":", ""))

@@ -10,8 +10,10 @@ import (
 	"railyard/rail"
 )
 
-// DescribeLibrary implements verbsapi.Views.
-func (views) DescribeLibrary(bindings []rail.Binding) (text string, limited bool) {
+// DescribeLibrary returns a line with the version of rdma-core, what is switched off on the devices of the verbs bindings to avoid its
+// bugs, what that costs, and which version cures it. limited reports whether anything is. The text is empty without a verbs binding or
+// without the library. It does not wait for a device's firmware.
+func DescribeLibrary(bindings []rail.Binding) (text string, limited bool) {
 	bindings = slices.DeleteFunc(slices.Clone(bindings), func(b rail.Binding) bool { return b.Kind != rail.KindVerbs })
 	if len(bindings) == 0 {
 		return "", false

@@ -15,3 +15,9 @@ var ErrOpen = errors.New("the node has no credentials")
 
 // ErrUnreached marks a search for a peer that a shutdown has ended, which does not match rma.ErrNoRoute.
 var ErrUnreached = errors.New("the peer was never reached")
+
+// These are the errors of the same names in package rma, for the packages below it.
+var (
+	ErrOutcomeUnknown = errors.New("outcome unknown")
+	ErrWindowFull     = errors.New("flow-control window is full")
+)

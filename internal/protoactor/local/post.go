@@ -10,7 +10,6 @@ import (
 	"railyard/internal/base/cause"
 	"railyard/internal/protoactor"
 	"railyard/internal/protoactor/callback"
-	"railyard/rma"
 )
 
 // A full mailbox has no signal for free space, and posting to it would spin. It is checked at intervals that double from firstPause, up to
@@ -35,7 +34,7 @@ func SendTo(ctx context.Context, wait bool, system *actor.ActorSystem, to *actor
 	return PostWithin(ctx, wait, process, func() { deliver(root, protoactor.RootMiddleware(root), to, process, message) })
 }
 
-var errFull = cause.New("the actor's mailbox is full", rma.ErrWindowFull)
+var errFull = cause.New("the actor's mailbox is full", cause.ErrWindowFull)
 
 // PostWithin calls post once the process has been spawned, and its mailbox has space. If ctx ends first, or it would have to wait and wait
 // is not set, it returns an error that wraps rma.ErrWindowFull.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/internal/base/cause"
 	"railyard/internal/protoactor"
-	"railyard/rma"
 )
 
 // Turn continues a handler later, in the same incarnation and with the same message.
@@ -51,7 +51,7 @@ type WakeUp struct {
 // ErrActorEnded is the cause of a request whose actor has ended in the middle of it.
 var ErrActorEnded = errors.New("the actor stopped or restarted while it was serving the request")
 
-var errActorEnded = rma.Unknown(ErrActorEnded)
+var errActorEnded = cause.WithOutcome(ErrActorEnded, cause.ErrOutcomeUnknown)
 
 // NewTurn is called in an actor's goroutine. Either run is called there, after Request, or abandoned, once the incarnation is ending.
 // abandoned must not block. jobs may be nil.

@@ -13,7 +13,6 @@ import (
 
 	"railyard/actors"
 	"railyard/endpoint"
-	"railyard/internal/bridge/verbsapi"
 	"railyard/rail"
 	"railyard/rail/verbs"
 	"railyard/rma"
@@ -84,8 +83,8 @@ func TestCheckAdvisesOnlyOnPairsThatShouldConnect(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, report.Pairs, 4)
 		require.Equal(t, endpoint.RDMAPassed, report.Pairs[0].RDMA)
-		require.Equal(t, verbsapi.SurplusPair, report.Pairs[1].Error)
-		require.Equal(t, verbsapi.SurplusPair, report.Pairs[2].Error)
+		require.Equal(t, endpoint.SurplusPair, report.Pairs[1].Error)
+		require.Equal(t, endpoint.SurplusPair, report.Pairs[2].Error)
 		require.Regexp(t, second, report.Pairs[3].Error)
 	}
 	check("^$")

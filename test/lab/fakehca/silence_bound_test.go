@@ -9,7 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/internal/bridge/verbsapi"
 	"railyard/rail"
 	"railyard/rail/verbs"
 	"railyard/rma"
@@ -47,7 +46,7 @@ func crowdedPort(t *testing.T) []rail.Conn {
 		far.Run(new(idleLink), func(error) {})
 		written := device(0).since("written_bytes")
 		eventually(t, "the connection is ready for tests", func() bool {
-			verbsapi.Verbs.TestHCA(far)
+			far.(rail.HCATester).TestHCA()
 			return written() > 0
 		})
 		conns = append(conns, far)
@@ -73,7 +72,7 @@ func expectSilent(t *testing.T, conns []rail.Conn, want int) (silent, waiting []
 	waiting = slices.Clone(conns)
 	poll := func() bool {
 		waiting = slices.DeleteFunc(waiting, func(conn rail.Conn) bool {
-			silence, _ := verbsapi.Verbs.TestHCA(conn)
+			silence, _ := conn.(rail.HCATester).TestHCA()
 			if silence > 0 {
 				silent = append(silent, conn)
 			}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"railyard/internal/bridge/testnet"
 	"railyard/rail/railtest"
 )
 
@@ -157,7 +156,7 @@ func (w *world) mute(nodes []int) {
 	for _, from := range nodes {
 		for _, to := range except(w.all(), nodes) {
 			for rail := range 2 {
-				testnet.Of(w.Cluster).Wire(w.Address(from, rail), w.Address(to, rail)).BlackHole(railtest.Forth)
+				w.Network().Wire(w.Address(from, rail), w.Address(to, rail)).BlackHole(railtest.Forth)
 			}
 		}
 	}
@@ -228,7 +227,7 @@ func (w *world) heal() {
 func (w *world) separateSwitches() {
 	for _, a := range w.all() {
 		for _, b := range except(w.all(), []int{a}) {
-			testnet.Of(w.Cluster).Wire(w.Address(a, 0), w.Address(b, 1)).Cut()
+			w.Network().Wire(w.Address(a, 0), w.Address(b, 1)).Cut()
 		}
 	}
 }

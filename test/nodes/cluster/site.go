@@ -18,7 +18,6 @@ import (
 	"railyard/actors/actorstest"
 	"railyard/actors/grain"
 	"railyard/actors/membership"
-	"railyard/internal/bridge/testnet"
 	"railyard/rail"
 	"railyard/rail/railtest"
 )
@@ -286,7 +285,7 @@ func (s *site) mend() {
 	for a := range hosts {
 		for b := range hosts {
 			if a != b {
-				testnet.Of(s.Cluster).Wire(s.Address(a, 0), s.Address(b, 1)).Cut()
+				s.Network().Wire(s.Address(a, 0), s.Address(b, 1)).Cut()
 			}
 		}
 	}
@@ -295,7 +294,7 @@ func (s *site) mend() {
 // wires calls f for each link between two hosts.
 func (s *site) wires(a, b *process, f func(railtest.Wire)) {
 	for k := range 2 {
-		f(testnet.Of(s.Cluster).Wire(s.Address(a.Index, k), s.Address(b.Index, k)))
+		f(s.Network().Wire(s.Address(a.Index, k), s.Address(b.Index, k)))
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"railyard/internal/bridge/verbsapi"
 	"railyard/rail"
 	"railyard/rail/verbs"
 )
@@ -52,7 +51,7 @@ func lookRDMA() RDMA {
 		}
 		r.Lacks[p.String()] = errors.Join(access, address)
 	}
-	r.Version, _ = verbsapi.Verbs.DescribeLibrary([]rail.Binding{{Kind: rail.KindVerbs}}) // it names no device, and so stands for all
+	r.Version, _ = verbs.DescribeLibrary([]rail.Binding{{Kind: rail.KindVerbs}}) // it names no device, and so stands for all
 	return r
 }
 

@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"railyard/internal/base/escape"
-	"railyard/internal/bridge/verbsapi"
 	"railyard/rail"
+	"railyard/rail/verbs"
 )
 
 // maxDescription bounds what is read of the target's description of its library, in bytes.
 const maxDescription = 4096
 
 func describeLibrary(rails []rail.Binding) string {
-	text, _ := verbsapi.Verbs.DescribeLibrary(rails)
+	text, _ := verbs.DescribeLibrary(rails)
 	return cmp.Or(text, "none is in use")
 }
 
