@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"railyard/actors/internal/codec"
-	"railyard/actors/internal/latency"
+	"railyard/actors/internal/records"
 	"railyard/endpoint/flow/outbound"
 	"railyard/internal/base/cause"
 	"railyard/internal/base/peerclock"
@@ -250,7 +250,7 @@ func (p *process) prepare(o *outgoing, l letter) error {
 		_ = o.setHeaders(codec.AppendPassed(o.headers[:len(o.Headers)])) // headers at their limit go without the mark
 	}
 	if p.arrived != 0 && !l.system {
-		o.headers = latency.Stamp(o.headers[:len(o.Headers)], p.arrived)
+		o.headers = records.Stamp(o.headers[:len(o.Headers)], p.arrived)
 		o.Headers = o.headers
 	}
 	o.System = l.system

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"railyard/actors/internal/flow"
+	"railyard/actors/internal/inlet"
 	"railyard/rail"
 	"railyard/snapshot"
 )
@@ -20,7 +20,7 @@ var errUnhandled = errors.New("the node has shut down before the actor had handl
 type mailboxWait struct {
 	*stopper
 	began    time.Time // of Shutdown
-	progress flow.Progress
+	progress inlet.Progress
 }
 
 // watchMailboxes is called when Shutdown begins, so that an actor which is stuck throughout costs Config.ShutdownWait only once.
@@ -31,7 +31,7 @@ func (s *stopper) watchMailboxes() *mailboxWait {
 // finish waits for the actors while any makes progress, and reports the messages that are left then.
 func (w *mailboxWait) finish(ctx context.Context) error {
 	n := w.node
-	left := slices.DeleteFunc(n.inlets.Unhandled(), func(u flow.Unhandled) bool { return toleratesLoss(u.Actor) })
+	left := slices.DeleteFunc(n.inlets.Unhandled(), func(u inlet.Unhandled) bool { return toleratesLoss(u.Actor) })
 	if _, limited := ctx.Deadline(); !limited {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, n.cfg.OutageLimit)
@@ -40,7 +40,7 @@ func (w *mailboxWait) finish(ctx context.Context) error {
 	// An actor that was waiting for a peer has only just been released, so even one that seems stuck gets a moment.
 	moment, started, moved := part(ctx, 4, callerStall), time.Now(), w.began
 	for {
-		left = slices.DeleteFunc(left, func(u flow.Unhandled) bool {
+		left = slices.DeleteFunc(left, func(u inlet.Unhandled) bool {
 			if u.Moved(w.progress) {
 				moved = time.Now()
 			}
@@ -51,13 +51,13 @@ func (w *mailboxWait) finish(ctx context.Context) error {
 		if len(left) == 0 || ctx.Err() != nil || stuck && time.Since(started) >= min(moment, n.cfg.shutdownWait()) {
 			return w.abandon(left)
 		}
-		time.Sleep(flow.PollPause(len(left)))
+		time.Sleep(inlet.PollPause(len(left)))
 		n.inlets.Poll()
 	}
 }
 
 // abandon reports the messages that are left, except those whose handlers are the callers of Shutdown. Their actors keep them.
-func (w *mailboxWait) abandon(left []flow.Unhandled) error {
+func (w *mailboxWait) abandon(left []inlet.Unhandled) error {
 	n, total, callers := w.node, 0, w.mayBeCallers(len(left))
 	var actors []string
 	for _, u := range left {

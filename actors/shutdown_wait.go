@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"railyard/actors/internal/flow"
+	"railyard/actors/internal/inlet"
 )
 
 // This file bounds Shutdown's waits for the application.
@@ -53,7 +53,7 @@ func (w *workWait) run(ctx context.Context, limit, stall time.Duration) {
 		if idle := time.Since(w.moved); work == 0 || idle >= stall || idle >= w.callerStall && w.stopper.mayBeCallers(max(actors, 1)) {
 			return
 		}
-		time.Sleep(flow.PollPause(actors))
+		time.Sleep(inlet.PollPause(actors))
 	}
 }
 

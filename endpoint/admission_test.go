@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/endpoint/internal/admission"
+	"railyard/endpoint/internal/handshake"
 	"railyard/rail"
 	"railyard/wire"
 )
@@ -33,15 +33,15 @@ func TestHostWithManyFailedHandshakesIsBarred(t *testing.T) {
 		}
 		failures := func() (n int) {
 			for ; greeted("stranger"); n++ {
-				require.Less(t, n, 2*admission.FailureBurst)
+				require.Less(t, n, 2*handshake.FailureBurst)
 				require.True(t, greeted("a0"), "a peer's host")
 			}
 			return n
 		}
-		require.GreaterOrEqual(t, failures(), admission.FailureBurst)
+		require.GreaterOrEqual(t, failures(), handshake.FailureBurst)
 		require.True(t, greeted("a0"))
 		require.True(t, greeted("neighbor"))
-		pass(admission.FailureInterval)
+		pass(handshake.FailureInterval)
 		require.Contains(t, []int{1, 2}, failures())
 		bd.cables[0].Reset()
 		bd.allUp()
@@ -72,7 +72,7 @@ func TestSuspectClientThatSendsFirstGetsNoChallenge(t *testing.T) {
 			require.NotZero(t, speakFirst(host), "nothing was known of it")
 			require.Zero(t, speakFirst(host))
 			require.NoError(t, wire.ReadHandshake(call(host), wire.KindChallenge, &wire.Challenge{}))
-			pass(2 * admission.FailureInterval)
+			pass(2 * handshake.FailureInterval)
 			require.NotZero(t, speakFirst(host), "that was long ago")
 		}
 		bd.cables[0].Reset()

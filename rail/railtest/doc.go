@@ -1,13 +1,10 @@
-// Package railtest is not for applications, and may change in any release. It provides an in-memory network with fault injection, and the
-// [Contract] suite that every transport must pass. Applications test with package actors/actorstest.
+// Package railtest is not for applications, and may change in any release. It provides an in-memory network with fault injection.
+// Applications test with package actors/actorstest.
 //
 // A Network has names where the world has addresses. Its Kind ("pipe") listens and dials by them, and its connections
 // keep the contract of rail.Conn with the same two goroutines as a real transport has. Network.Wire gives the cable
 // between two hosts, on which faults are set in one direction or both. Nothing here needs a socket, and all waiting
 // is on channels and timers, so a Network that was made inside a testing/synctest bubble works in it.
-//
-// Contract is the suite. It drives a kind with links that generate and check an endless pattern, and that watch the
-// rules of rail.Link: brackets closed, halves never concurrent, nothing after the end.
 //
 // Owner: a test. No package but tests imports this one.
 //
@@ -16,5 +13,5 @@
 //
 // Invariant: locks are taken in the order listener, network, connection, cable, and none is held in a call of a link.
 //
-// Start reading at Network in network.go, then flow.go; for the suite at Contract in contract.go.
+// Start reading at Network in network.go, then flow.go.
 package railtest

@@ -7,7 +7,7 @@ import (
 
 	"railyard/internal/base/iova"
 	"railyard/internal/base/mem"
-	"railyard/internal/base/rkeys"
+	"railyard/rail/railtest/rkeys"
 )
 
 // KeyPolicy says which free remote key a NIC hands out next.

@@ -3,11 +3,11 @@ package shm
 import (
 	"testing"
 
-	"railyard/rail/railtest"
+	"railyard/rail/railtest/contract"
 )
 
 func TestContract(t *testing.T) {
-	railtest.Contract(t, func(*testing.T) railtest.Fixture {
-		return railtest.Fixture{Kind: New(), Bind: scheme, Nowhere: newAddress(), Rewires: true, Allocations: 32}
+	contract.Run(t, func(*testing.T) contract.Fixture {
+		return contract.Fixture{Kind: New(), Bind: scheme, Nowhere: newAddress(), Rewires: true, Allocations: 32}
 	})
 }

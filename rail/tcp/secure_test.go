@@ -10,7 +10,7 @@ import (
 
 	"railyard/internal/support/certs"
 	"railyard/rail"
-	"railyard/rail/railtest"
+	"railyard/rail/railtest/contract"
 	"railyard/rma"
 )
 
@@ -49,7 +49,7 @@ func secure(t testing.TB, near, far rail.Conn) {
 // An encrypted rail keeps every promise of a plain one: no bracket is open while its reader waits, nothing lands late, and Kill ends
 // it wherever it is.
 func TestContractTLS(t *testing.T) {
-	railtest.Contract(t, func(t *testing.T) railtest.Fixture {
+	contract.Run(t, func(t *testing.T) contract.Fixture {
 		f := loopback(t)
 		f.Prepare = func(t *testing.T, near, far rail.Conn) { secure(t, near, far) }
 		f.Allocations = 400 // crypto/tls makes a few for each record of 16 KiB

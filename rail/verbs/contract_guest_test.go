@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"railyard/rail/railtest"
+	"railyard/rail/railtest/contract"
 )
 
 // TestGuestContract runs the suite of every kind of rail between the guest's two ports, or between those whose addresses
@@ -17,8 +17,8 @@ func TestGuestContract(t *testing.T) {
 	if !given {
 		near, far = "10.77.0.1", "10.77.0.2"
 	}
-	railtest.Contract(t, func(*testing.T) railtest.Fixture {
-		return railtest.Fixture{Kind: New(Config{}), Bind: far + ":0", Local: near, Nowhere: far + ":1", Rewires: true, Allocations: 1 << 12,
+	contract.Run(t, func(*testing.T) contract.Fixture {
+		return contract.Fixture{Kind: New(Config{}), Bind: far + ":0", Local: near, Nowhere: far + ":1", Rewires: true, Allocations: 1 << 12,
 			Emulated: !given && os.Getenv("RAILYARD_FULL") == ""}
 	})
 }

@@ -7,7 +7,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/actors/internal/extent"
 	"railyard/internal/base/mem"
 	"railyard/rma"
 )
@@ -15,7 +14,7 @@ import (
 // Buffer is memory on lease from a Pool.
 type Buffer struct {
 	pool   *Pool
-	extent extent.Extent
+	extent Extent
 	size   int
 	done   chan struct{}
 	// members are the buffers whose memory a join covers; see Pool.Join.

@@ -11,7 +11,6 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 	"go.uber.org/zap"
 
-	"railyard/actors/internal/extent"
 	"railyard/internal/base/cause"
 	"railyard/internal/base/mem"
 	"railyard/rma"
@@ -46,7 +45,7 @@ type Pool struct {
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
-	free    *extent.Set
+	free    *extentSet
 	used    int       // pages
 	buffers int       // extents that are not free
 	touched int       // no page from this one on has ever been leased
@@ -63,7 +62,7 @@ type leaseWaiter struct {
 
 // allotment is the memory of one buffer.
 type allotment struct {
-	extent.Extent
+	Extent
 	stale int // how many of its first pages may hold a former user's bytes
 }
 
@@ -80,7 +79,7 @@ func New(n *Node, limit int, clears bool) (*Pool, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Pool{node: n, memory: memory, clears: clears, free: extent.NewSet(pagesOf(limit))}
+	p := &Pool{node: n, memory: memory, clears: clears, free: newExtentSet(pagesOf(limit))}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.detach = context.AfterFunc(n.Running, p.Close)
@@ -223,7 +222,7 @@ func (p *Pool) serve() {
 }
 
 // put recycles memory that nothing can access any more.
-func (p *Pool) put(e extent.Extent) {
+func (p *Pool) put(e Extent) {
 	p.mu.Lock()
 	p.free.Put(e)
 	p.used, p.buffers = p.used-e.Len, p.buffers-1

@@ -1,7 +1,7 @@
 // Package inbound divides a node's memory budget among the windows that it grants to its peers, for messages and for streams.
 //
 // It is a state machine without goroutine, lock or clock. Its owner reports what peers hold and demand, calls [Budget.Plan], and sends the
-// resulting notices. Package actors/internal/flow does that in a node, and test/sim/traffic from a seed. The sender's side is in
+// resulting notices. Package actors/internal/inlet does that in a node, and test/sim/traffic from a seed. The sender's side is in
 // endpoint/flow/outbound/window.go.
 //
 // # The budget

@@ -35,7 +35,7 @@
 // How long a sender waits for a peer without a session is decided by package presence (peers.go).
 //
 // System messages need no credit. Streams send their data that way, within a window of their own (actors/internal/stream).
-// The receiving side of flow control is in actors/internal/flow and endpoint/flow/inbound.
+// The receiving side of flow control is in actors/internal/inlet and endpoint/flow/inbound.
 //
 // # Invariants
 //

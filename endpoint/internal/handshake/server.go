@@ -12,7 +12,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"railyard/endpoint/internal/admission"
 	"railyard/endpoint/internal/errs"
 	"railyard/internal/base/loglimit"
 	"railyard/internal/base/shutdown"
@@ -41,8 +40,8 @@ type Server struct {
 	incompatible loglimit.Once // the hosts whose settings or certificates have been logged
 
 	mu       sync.Mutex // guards the fields below
-	pending  admission.Pending
-	failures admission.Failures
+	pending  Pending
+	failures Failures
 	stats    Stats
 	idle     chan struct{} // set while Drain waits; closed when no handshake is pending
 }
@@ -59,7 +58,7 @@ type Stats struct {
 
 // NewServer returns a Server for the node.
 func NewServer(node *Node, cfg ServerConfig) *Server {
-	return &Server{node: node, cfg: cfg, pending: admission.NewPending(), failures: admission.NewFailures()}
+	return &Server{node: node, cfg: cfg, pending: NewPending(), failures: NewFailures()}
 }
 
 // Stats returns the current counters.

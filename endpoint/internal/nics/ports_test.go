@@ -14,14 +14,16 @@ import (
 // gidTable lists a port's addresses, with the default first.
 type gidTable []string
 
-func (g gidTable) Default(rail.Binding) netip.Addr {
+func (g gidTable) DefaultAddress(rail.Binding) netip.Addr {
 	if len(g) == 0 {
 		return netip.Addr{}
 	}
 	return netip.MustParseAddr(g[0])
 }
 
-func (g gidTable) Has(_ rail.Binding, ip netip.Addr) bool { return slices.Contains(g, ip.String()) }
+func (g gidTable) HasAddress(_ rail.Binding, ip netip.Addr) bool {
+	return slices.Contains(g, ip.String())
+}
 
 // Each step is the port's table, and then the wanted addresses, with spares in parentheses.
 func TestAPortFollowsItsAddresses(t *testing.T) {

@@ -19,15 +19,15 @@ import (
 
 	"railyard/actors"
 	"railyard/internal/support/testenv"
-	"railyard/rail/railtest"
+	"railyard/rail/railtest/contract"
 	"railyard/rail/verbs"
 	"railyard/rma"
 )
 
 func TestContract(t *testing.T) {
 	eachModel(t, func(t *testing.T) {
-		railtest.Contract(t, func(*testing.T) railtest.Fixture {
-			return railtest.Fixture{Kind: verbs.New(verbs.Config{}), Bind: "127.77.1.1:0", Local: "127.77.0.1", Nowhere: "127.77.1.1:1",
+		contract.Run(t, func(*testing.T) contract.Fixture {
+			return contract.Fixture{Kind: verbs.New(verbs.Config{}), Bind: "127.77.1.1:0", Local: "127.77.0.1", Nowhere: "127.77.1.1:1",
 				Rewires: true, Allocations: 1 << 12, Emulated: !*long}
 		})
 	})

@@ -27,13 +27,13 @@ var mutants = []mutant{
 		"!«on» && «old» || «on» && len(r.waitlist.messages) == 0"},
 	{"shutdown-drops", "endpoint/manager_shutdown.go", "until := d.waitlistsPendingUntil(l, e)", "«old»\nif «on» { until = 0 }"},
 	{"held-unreported", "endpoint/session/outcome.go", "report(&m, true)", skipped},
-	{"router-survives-stop", "actors/internal/flow/recipient.go", "case stop:", "case stop && !«on»:"},
+	{"router-survives-stop", "actors/internal/inlet/recipient.go", "case stop:", "case stop && !«on»:"},
 	{"cycle-unbroken", "endpoint/route.go", "cyclePolicy{limit, awaited}", "map[bool]cyclePolicy{false: «old»}[«on»]"},
 	{"queue-jumped", "endpoint/flow/outbound/admission.go", "o.queues.byTarget[target.S] != nil", "«old» && !«on»"},
 	{"reader-blocks", "internal/protoactor/mailbox.go", "== 0 && concurrent", "== 0 && (concurrent || «on»)"},
-	{"router-escapes", "actors/internal/flow/recipient.go", "n += routee.unprocessed()", skipped},
+	{"router-escapes", "actors/internal/inlet/recipient.go", "n += routee.unprocessed()", skipped},
 	{"notify-escapes", "endpoint/flow/outbound/notification.go", "n.entry.cost); why != nil", "«old» && !«on»"},
-	{"drop-leaks-credit", "actors/internal/flow/relay.go", "if as == local.Dropped {", "«old»\nif «on» { r.inlet.Posted(-1) }"},
+	{"drop-leaks-credit", "actors/internal/inlet/relay.go", "if as == local.Dropped {", "«old»\nif «on» { r.inlet.Posted(-1) }"},
 }
 
 var violation = regexp.MustCompile(`VIOLATION: .*`)

@@ -36,7 +36,7 @@ func populatePatience(n *node) {
 	flood.start()
 }
 
-// reportBlocked notifies the node's peers whenever one of its senders waits for credit; compare actors/internal/flow.
+// reportBlocked notifies the node's peers whenever one of its senders waits for credit; compare actors/internal/inlet.
 func (n *node) reportBlocked() {
 	if slices.ContainsFunc(n.endpoints, func(e *endpoint) bool { return e.outbox.Blocks() }) {
 		for _, e := range n.endpoints {

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"railyard/endpoint/railset"
-	"railyard/endpoint/railset/vitals"
 	"railyard/endpoint/session"
 	"railyard/rail"
 	"railyard/wire"
@@ -25,5 +24,5 @@ func AgreeOnAll(s *session.Session) {
 
 // Vitals returns the failure detector's input. rails says which connections share their NICs, and may be nil if none do.
 func (c *Conn) Vitals(now time.Duration, rails *railset.Snapshot) rail.Vitals {
-	return vitals.Of(c.session, c.Gen, rails, now)
+	return railset.VitalsOf(c.session, c.Gen, rails, now)
 }

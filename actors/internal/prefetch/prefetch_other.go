@@ -1,6 +1,0 @@
-//go:build !amd64
-
-package prefetch
-
-// Lines does nothing on this architecture.
-func Lines([]uintptr) {}
