@@ -1,4 +1,5 @@
-// Package problems derives a node's overall state from a snapshot, so that the page, `railyard top` and scripts agree on it.
+// Package problems is not for applications, and may change in any release. It derives a node's overall state from a snapshot, so that the
+// page, `railyard top` and scripts agree on it.
 //
 // Owner: it has no state.
 package problems

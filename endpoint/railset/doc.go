@@ -1,5 +1,5 @@
-// Package railset decides which rails an endpoint has and what each may carry. It applies path plans, roles and drains, adds and
-// replaces sibling connections, and limits outages.
+// Package railset is not for applications, and may change in any release. It decides which rails an endpoint has and what each may carry.
+// It applies path plans, roles and drains, adds and replaces sibling connections, and limits outages.
 //
 // A [Set] is a deterministic state machine without goroutines, clocks or I/O. Its owner, the endpoint actor or the simulator, repeats:
 //

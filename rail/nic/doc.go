@@ -1,5 +1,5 @@
-// Package nic asks the kernel about NICs, routes and neighbors, and binds sockets to a NIC. It changes no host setting and needs no
-// privilege. On systems other than Linux everything is unknown.
+// Package nic is not for applications, and may change in any release. It asks the kernel about NICs, routes and neighbors, and binds
+// sockets to a NIC. It changes no host setting and needs no privilege. On systems other than Linux everything is unknown.
 package nic
 
 import (

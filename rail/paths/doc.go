@@ -1,5 +1,6 @@
-// Package paths decides which pairs of addresses carry the rails between two nodes. It is pure: time, both hosts' addresses and
-// routes, rail states and probe results come in; rails to start, rails to stop and paths to probe go out.
+// Package paths is not for applications, and may change in any release. It decides which pairs of addresses carry the rails between two
+// nodes. It is pure: time, both hosts' addresses and routes, rail states and probe results come in; rails to start, rails to stop and paths
+// to probe go out.
 //
 // The preferred paths follow from the [Topology] alone, and use each NIC once where routes allow. They start without a probe. Other
 // paths are probed only while they could help, and their rails stop once the preferred ones are back.

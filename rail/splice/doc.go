@@ -1,4 +1,5 @@
-// Package splice provides buffers in huge pages, and passes them to a TCP socket without a copy, with vmsplice and splice.
+// Package splice is not for applications, and may change in any release. It provides buffers in huge pages, and passes them to a TCP socket
+// without a copy, with vmsplice and splice.
 //
 // The kernel keeps references to such a buffer after Send has returned, and never says when it drops them. They can outlive the socket:
 // in a queue of the NIC, or in the receive queue of a peer on the same host. Two rules make that harmless.

@@ -1,82 +1,120 @@
 package lint
 
 import (
+	"maps"
 	"path"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
-// layers says which of the library's packages each entry of internal may import, besides its own. A name that ends in a slash stands for
-// a whole group. The modules that a package may import are its own matter; see internalModules.
-var layers = map[string][]string{
-	"base":       {},
-	"protoactor": {"internal/base/", "rma"},
-	"steering": {"internal/base/", "wire/feature", "internal/bridge/sessionapi", "wire", "supervision", "rail",
-		"endpoint/session"},
-	"flow": {"internal/base/", "wire/feature", "internal/bridge/sessionapi", "wire", "rma", "endpoint/session"},
-	// Each bridge imports only what it bridges; see bridged.
-	"bridge":   {"internal/base/"},
-	"problems": {"snapshot"},
-	"support":  {"rma"},
+// layers are the library's top-level folders. Each may import only those after it, whatever its wall says. The rule has no exception.
+var layers = []string{"group", "actors", "discovery", "admin", "metrics", "snapshot", "endpoint", "rail", "supervision", "rma", "wire",
+	"internal"}
+
+// support serves tests and programs, and is no part of the library.
+const support = "internal/support"
+
+func topFolder(dir string) string {
+	top, _, _ := strings.Cut(dir, "/")
+	return top
 }
 
-// bridged is what each package of internal/bridge may import besides internal/base.
-var bridged = map[string][]string{
-	"feature":    {"wire"},
-	"groupapi":   {},
-	"hostapi":    {"wire", "wire/feature", "internal/bridge/sessionapi", "endpoint/flow/outbound", "endpoint/flow/presence"},
-	"sessionapi": {},
-	"testnet":    {"rail/railtest"},
-	"verbsapi":   {"rail", "rma"},
-}
-
-// leaves are the packages that lie below the session or rail, although their group reaches higher. Each may import only what is listed.
-var leaves = map[string][]string{
-	"endpoint/session/sched": {},
-	"rail/paths":             {"internal/base/escape"},
-	"rail/nic":               {"rail/paths"},
-	"endpoint/flow/presence": {"wire"},
-}
-
-// internalModules are the other modules that a package of internal, or any below it, may import. The nearest entry applies.
-var internalModules = map[string][]string{
-	"internal/base/loglimit":       {zap},
-	"internal/base/mem":            {xsys},
-	"rail/splice":                  {xsys},
-	"internal/bridge/groupapi":     {protoactor},
-	"internal/protoactor":          {protoactor, protobuf},
-	"internal/protoactor/callback": {protoactor},
-	"internal/protoactor/local":    {protoactor},
-	"rail/nic":                     {netlink, xsys},
-	"rail/paths":                   {protobuf},
-	"internal/support":             {protoactor, protobuf, xsys},
-}
-
-// layerWall returns the wall of a package below internal, and whether its group is known.
-func layerWall(dir string) (w wall, known bool) {
-	group, name, _ := strings.Cut(strings.TrimPrefix(dir, "internal/"), "/")
-	w.own, known = layers[group]
-	leaf, isLeaf := leaves[dir]
-	switch {
-	case isLeaf:
-		w.own = leaf
-	case group == "bridge":
-		w.own = slices.Concat(w.own, bridged[name])
-	case group == "protoactor": // without remoting, which links gRPC
-		w.own = slices.Concat(w.own, []string{"internal/protoactor", "internal/protoactor/callback"})
-	default:
-		w.own = slices.Concat(w.own, []string{"internal/" + group + "/"})
+// layerOf returns a package's place in layers, or -1 if it is above the library.
+func layerOf(dir string) int {
+	if below(dir, support) {
+		return -1
 	}
-	for ; dir != "." && w.modules == nil; dir = path.Dir(dir) {
-		w.modules = internalModules[dir]
-	}
-	return w, known
+	return slices.Index(layers, topFolder(dir))
 }
 
-func TestInternalHasAtMostEightEntries(t *testing.T) { assert.LessOrEqual(t, len(layers), 8) }
+// ownImports returns the folders of this module that a file imports.
+func ownImports(s *source) (dirs []string) {
+	for _, imp := range s.file.Imports {
+		if dir, ok := strings.CutPrefix(importPath(imp), module+"/"); ok {
+			dirs = append(dirs, dir)
+		}
+	}
+	return dirs
+}
+
+func upward(files []*source) (found []finding) {
+	for _, s := range production(files) {
+		for _, dir := range ownImports(s) {
+			if layerOf(dir) < layerOf(s.dir()) {
+				found = append(found, finding{s.path, "imports " + dir + ", which is above it"})
+			}
+		}
+	}
+	return found
+}
+
+func TestImportsPointDown(t *testing.T) {
+	holds(t, upward)
+	for dir := range library {
+		require.True(t, dir == "." || layerOf(dir) >= 0, "%s is in no layer", dir)
+	}
+	catches(t, upward, []snippet{
+		{"down", "endpoint/x.go", "package x\nimport _ \"railyard/rail/nic\"", ""},
+		{"up", "rail/nic/x.go", "package x\nimport _ \"railyard/endpoint/session\"", "is above it"},
+		{"from internal", "internal/protoactor/x.go", "package x\nimport _ \"railyard/rma\"", "is above it"},
+		{"into support", "wire/x.go", "package x\nimport _ \"railyard/internal/support/clock\"", "is above it"},
+		{"from support", "internal/support/x/x.go", "package x\nimport _ \"railyard/rma\"", ""},
+	})
+}
+
+// unshared finds the packages of internal that fewer than two top-level folders use, directly or through others of internal.
+func unshared(files []*source) (found []finding) {
+	importers, inside := make(map[string][]string), make(map[string]bool)
+	for _, s := range goFiles(files) {
+		inside[s.dir()] = s.in("internal")
+		for _, dir := range ownImports(s) {
+			if !s.test || below(dir, support) { // a test does not make a part of the library shared
+				importers[dir] = append(importers[dir], s.dir())
+			}
+		}
+	}
+	for _, dir := range slices.Sorted(maps.Keys(inside)) {
+		if !inside[dir] {
+			continue
+		}
+		users, seen := make(map[string]bool), make(map[string]bool)
+		for todo := slices.Clone(importers[dir]); len(todo) > 0; todo = todo[1:] {
+			switch next := todo[0]; {
+			case !inside[next]:
+				users[topFolder(next)] = true
+			case !seen[next]:
+				seen[next], todo = true, append(todo, importers[next]...)
+			}
+		}
+		if len(users) < 2 {
+			found = append(found, finding{dir, "fewer than two top-level folders use it: move it below its user"})
+		}
+	}
+	return found
+}
+
+func TestInternalHoldsOnlyWhatIsShared(t *testing.T) {
+	holds(t, unshared)
+	usedBy := func(users ...string) []finding {
+		texts := map[string]string{"internal/base/x/x.go": "package x", "internal/base/y/y.go": "package y\nimport _ \"railyard/internal/base/x\""}
+		for _, name := range users {
+			texts[name] = "package " + path.Base(path.Dir(name)) + "\nimport _ \"railyard/internal/base/y\""
+		}
+		var files []*source
+		for name, text := range texts {
+			s, err := parse(name, []byte(text))
+			require.NoError(t, err)
+			files = append(files, s)
+		}
+		return unshared(files)
+	}
+	require.Empty(t, usedBy("rail/x.go", "endpoint/x.go"))
+	require.Len(t, usedBy("rail/x.go", "rail/tcp/x.go"), 2)
+	require.Len(t, usedBy("rail/x.go", "endpoint/x_test.go"), 2)
+}
 
 func TestLayersCatch(t *testing.T) {
 	importing := func(name, dir, imported, want string) snippet {
@@ -88,7 +126,7 @@ func TestLayersCatch(t *testing.T) {
 		importing("within base", "internal/base/x", "railyard/internal/base/mem", ""),
 		importing("base imports the library", "internal/base/x", "railyard/wire", refused),
 		importing("base imports protoactor", "internal/base/x", protoactor+"/actor", refused),
-		importing("the hooks import rma", "internal/protoactor/local", "railyard/rma", ""),
+		importing("the hooks import rma", "internal/protoactor/local", "railyard/rma", refused),
 		importing("the hooks import a rail", "internal/protoactor/local", "railyard/rail", refused),
 		importing("the hooks link gRPC", "internal/protoactor/local", "railyard/internal/protoactor/remoting", refused),
 		importing("steering imports the session", "endpoint/railset", "railyard/endpoint/session", ""),
@@ -96,7 +134,7 @@ func TestLayersCatch(t *testing.T) {
 		importing("steering imports flow control", "endpoint/railset", "railyard/endpoint/flow/outbound", refused),
 		importing("the scheduler imports a rail", "endpoint/session/sched", "railyard/rail", refused),
 		importing("flow control imports a rail", "endpoint/flow/outbound", "railyard/rail", refused),
-		importing("a bridge imports another's side", "wire/feature", "railyard/rail", refused),
+		importing("the features import a rail", "wire/feature", "railyard/rail", refused),
 		importing("the problems import a node", "admin/problems", "railyard/actors", refused),
 		importing("support imports a node", "internal/support/x", "railyard/actors", refused),
 		importing("the library imports support", "endpoint", "railyard/internal/support/clock", refused),

@@ -1,4 +1,5 @@
-// Package feature negotiates the wire version and the features of a session. It is pure.
+// Package feature is not for applications, and may change in any release. It negotiates the wire version and the features of a session. It
+// is pure.
 //
 // To add a feature, give it the next free bit and a name, and a row in docs/internals/wire-features.md. Bits and names are never reused.
 // One release later it joins Required, and its fallback goes.

@@ -1,4 +1,5 @@
-// Package inbound divides a node's memory budget among the windows that it grants to its peers, for messages and for streams.
+// Package inbound is not for applications, and may change in any release. It divides a node's memory budget among the windows that it
+// grants to its peers, for messages and for streams.
 //
 // It is a state machine without goroutine, lock or clock. Its owner reports what peers hold and demand, calls [Budget.Plan], and sends the
 // resulting notices. Package actors/internal/inlet does that in a node, and test/sim/traffic from a seed. The sender's side is in

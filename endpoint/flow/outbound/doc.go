@@ -1,4 +1,5 @@
-// Package outbound decides when a message to a remote actor may enter a session, and queues it until then.
+// Package outbound is not for applications, and may change in any release. It decides when a message to a remote actor may enter a session,
+// and queues it until then.
 //
 // It has two state machines. A node has one [Lobby], which holds messages until their address leads to a session, and each session has one
 // [Outbox], which holds them until they have credit. Neither has a goroutine, lock or clock: the caller passes the time in, and calls again

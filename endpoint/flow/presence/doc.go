@@ -1,5 +1,6 @@
-// Package presence decides whether a peer has gone, and for how long each kind of waiter waits for it. Other packages report what they
-// see of a peer, and ask [Limits.Deadline]. None of them remembers a goodbye or a refusal itself.
+// Package presence is not for applications, and may change in any release. It decides whether a peer has gone, and for how long each kind
+// of waiter waits for it. Other packages report what they see of a peer, and ask [Limits.Deadline]. None of them remembers a goodbye or a
+// refusal itself.
 //
 // A [Session] collects the events of one session. When that ends, a [Table] takes over, with one record for each address. Both yield a
 // [Peer], whose [State] is the latest evidence:

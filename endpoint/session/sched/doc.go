@@ -1,4 +1,5 @@
-// Package sched decides which rails carry a session's traffic. It is pure: measurements and the time come in, decisions go out.
+// Package sched is not for applications, and may change in any release. It decides which rails carry a session's traffic. It is pure:
+// measurements and the time come in, decisions go out.
 //
 // Each batch, operation or chunk goes to the carrier that would deliver it first, given its rate, round-trip time and packet loss
 // ([Path.Finish]). [Scheduler.Review] chooses the carriers, the lead and the home path, and starts probes. The design and its terms are in

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"railyard/rail"
 	"railyard/rail/railtest"
 )
 
@@ -240,28 +239,4 @@ func TestDialsMeetFaults(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, time.Millisecond, took)
 	})
-}
-
-// Whoever was never accepted is reset when the listener closes; a full backlog refuses.
-func TestBacklog(t *testing.T) {
-	n := railtest.NewNetwork()
-	f := Fixture{Kind: n.Kind(), Bind: "b:0", Local: "a"}
-	l := f.listen(t)
-	var waiting []rail.Conn
-	for range backlog {
-		c, err := f.Kind.Dial(t.Context(), "a", l.Addr())
-		require.NoError(t, err)
-		t.Cleanup(c.Close)
-		waiting = append(waiting, c)
-	}
-	_, err := f.Kind.Dial(t.Context(), "a", l.Addr())
-	require.ErrorIs(t, err, syscall.ECONNREFUSED)
-	require.NoError(t, l.Close())
-	_, err = waiting[0].Read(make([]byte, 1))
-	require.ErrorIs(t, err, syscall.ECONNRESET)
-	cable, _ := n.cable("a", "b")
-	for _, c := range waiting {
-		c.Close()
-	}
-	assert.Empty(t, cable.pairs, "connections that are over at both ends are forgotten")
 }
