@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/actors/actorstest"
+	"railyard/internal/support/testenv"
 )
 
 // restartWithSink restarts a node with an actor "sink", and returns its count of messages.
@@ -82,6 +83,7 @@ func TestAnotherPeersFullBacklogDoesNotUseUpTheNewAttempt(t *testing.T) {
 }
 
 func TestBroadcastWaitsForItsSilentSubscribersAllAtOnce(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	const subscribers = 8
 	onCluster(t, 1+subscribers, defaultOutage, func(t *testing.T, c *actorstest.Cluster) {
 		c.Partition(0)

@@ -143,6 +143,7 @@ func (p *hotplugBed) awaitRails(want ...string) {
 
 // NICs come and go at both ends under load. Each has a rail while it exists, and no data is lost.
 func TestRailsFollowNICsThatComeAndGo(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	virtually(t, func(t *testing.T) {
 		p := newHotplugBed(t, nil, []string{"eth0 10.0.0.1/24"}, []string{"eth0 10.0.0.2/24"})
 		p.awaitRails("10.0.0.1>10.0.0.2")

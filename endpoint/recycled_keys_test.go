@@ -71,6 +71,7 @@ func TestRevokeWithRecycledKeys(t *testing.T) {
 }
 
 func TestRegisterPutRevokeStaysOneSided(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	bd := newBed(t, kindCards, bedSpec{both: writesOnce})
 	memory, data, generations := make([]byte, 1<<20), make([]byte, 16<<10), bd.generations()

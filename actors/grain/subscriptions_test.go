@@ -16,6 +16,7 @@ import (
 
 	"railyard/actors/grain"
 	"railyard/actors/internal/nodeapi"
+	"railyard/internal/support/testenv"
 )
 
 // inbox has the numbers that each subscriber has got, and the store of all topics.
@@ -93,6 +94,7 @@ func (f *farm) replace(member int) {
 }
 
 func TestSubscribersGetEachPublicationOnceWhileTheirTopicMoves(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for name, move := range map[string]func(*farm){
 		"deployment": func(f *farm) { f.replace(2) },
 		"crash": func(f *farm) {

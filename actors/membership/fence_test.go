@@ -12,6 +12,7 @@ import (
 
 	"railyard/actors/internal/clusterpb"
 	"railyard/actors/internal/nodeapi"
+	"railyard/internal/support/testenv"
 )
 
 // ignoreFences makes a member answer claims as v0.12.0 does.
@@ -30,6 +31,7 @@ func (s *service) ignoreFences(member int) {
 }
 
 func TestAStuckGrainRunsOnceBesideMembersThatKnowNoFences(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, earlier := range [][]int{{0}, {1}, {0, 1}} {
 		for _, limit := range []time.Duration{10 * time.Second, 25 * time.Second, time.Minute} {
 			t.Run(fmt.Sprint(earlier, limit), func(t *testing.T) {
@@ -55,6 +57,7 @@ func TestAStuckGrainRunsOnceBesideMembersThatKnowNoFences(t *testing.T) {
 }
 
 func TestAStuckGrainStaysAwayForSevenSecondsAfterItsNode(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, limit := range []time.Duration{5 * time.Second, 15 * time.Second, 25 * time.Second, time.Minute} {
 		t.Run(fmt.Sprint(limit), func(t *testing.T) {
 			withService(t, func(s *service) {

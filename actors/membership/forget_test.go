@@ -51,6 +51,7 @@ func liveHeap() int64 {
 }
 
 func TestGossipForgetsEndedProcesses(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	onSite(t, nil, func(s *site) {
 		s.deploy(40)
 		require.LessOrEqual(s.t, s.states(2, cluster.HeartbeatKey), 4, "a newcomer gets at most the process that has just ended")
@@ -85,6 +86,7 @@ func TestRestartsLeaveTheHeapFlat(t *testing.T) {
 }
 
 func TestValuesOfAMemberReturnWithIt(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	onSite(t, nil, func(s *site) {
 		for _, c := range s.clusters {
 			c.Gossip.SetState("color", wrapperspb.String("red"))
@@ -103,6 +105,7 @@ func TestValuesOfAMemberReturnWithIt(t *testing.T) {
 
 // A member of v0.12.0 sends the state of each process that it has ever known.
 func TestStatesOfLongAgoAreNotPassedOn(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	onSite(t, nil, func(s *site) {
 		heartbeat, err := anypb.New(new(cluster.MemberHeartbeat))
 		require.NoError(s.t, err)

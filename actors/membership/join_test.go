@@ -24,6 +24,7 @@ import (
 	"railyard/actors/membership"
 	"railyard/discovery"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 	"railyard/snapshot"
 )
@@ -207,6 +208,7 @@ func (s *service) requireGoodbye() {
 }
 
 func TestShutdownIsTheWholeStopOfAJoinedMember(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, limit := range []time.Duration{time.Second, 5 * time.Second, 30 * time.Second} {
 		for _, request := range []string{"read", "busy", "stuck"} {
 			t.Run(fmt.Sprint(limit, "/", request), func(t *testing.T) {
@@ -259,6 +261,7 @@ func TestARollingRestartNeedsOnlyTheReadinessOfTheNewMember(t *testing.T) {
 }
 
 func TestAGrainCanStopItsMember(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, request := range []string{"shutdown", "shutdown in a continuation", "shutdown in an Await"} {
 		t.Run(request, func(t *testing.T) {
 			withService(t, func(s *service) {
@@ -276,6 +279,7 @@ func TestAGrainCanStopItsMember(t *testing.T) {
 }
 
 func TestBothShutdownsWorkInAnyOrder(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, delay := range []time.Duration{-5 * time.Second, -time.Millisecond, 0, 10 * time.Millisecond, 5 * time.Second} {
 		t.Run(fmt.Sprint(delay), func(t *testing.T) {
 			withService(t, func(s *service) {
@@ -342,6 +346,7 @@ func TestAMistakeInJoinIsAnError(t *testing.T) {
 }
 
 func TestEachCallToAGrainCountsOnceByItsOutcome(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	withService(t, func(s *service) {
 		identity, n, c := s.grainsOf(leaver, 1)[0], s.Node(client), s.clusters[client]
 		for _, request := range []string{"read", "fail", "fail", "fail", "ignore"} {
@@ -368,6 +373,7 @@ func TestEachCallToAGrainCountsOnceByItsOutcome(t *testing.T) {
 }
 
 func TestAStuckGrainCostsOnlyItsOwnCalls(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, limit := range []time.Duration{5 * time.Second, 10 * time.Second, 25 * time.Second} {
 		t.Run(fmt.Sprint(limit), func(t *testing.T) {
 			withService(t, func(s *service) {

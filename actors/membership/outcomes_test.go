@@ -162,6 +162,7 @@ func (a *audit) calls(round, count int, deeds []string) (check func()) {
 }
 
 func TestOutcomesAgreeWithWhatActorsHaveRun(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // as in onSite
 	for run := range uint64(3) {
 		bubble.Test(t, func(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"railyard/actors/membership"
 	"railyard/discovery"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 )
 
 // fleet is a cluster whose size changes while its Quorum does not.
@@ -87,6 +88,7 @@ func (f *fleet) requirePaused(members ...int) {
 }
 
 func TestOnlyAMajorityGoesOn(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	onFleet(t, 5, 5, 2, func(f *fleet) {
 		f.requireServing(0)
 		f.Partition(0, 1)
@@ -124,6 +126,7 @@ func TestAMemberThatWasAQuorumByItselfNeedsTheNextOne(t *testing.T) {
 }
 
 func TestAClusterShrinksToItsQuorum(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for name, end := range map[string]func(*fleet, int){
 		"stop": func(f *fleet, i int) { require.NoError(f.t, f.Stop(i)) },
 		"crash": func(f *fleet, i int) {
@@ -159,6 +162,7 @@ func TestReplacementsDoNotRaiseTheQuorum(t *testing.T) {
 }
 
 func TestAMemberReturnsWhoseListHasBeenReplaced(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	onFleet(t, 8, 5, 2, func(f *fleet) {
 		f.Partition(0)
 		time.Sleep(12 * time.Second)

@@ -17,6 +17,7 @@ import (
 	"railyard/actors/membership"
 	"railyard/admin/problems"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 )
 
 func notReady(n *actorstest.Node) string { return nodeapi.Of(n.System).NotReady() }
@@ -53,6 +54,7 @@ func withNodes(t *testing.T, nodes int, test func(t *testing.T, c *actorstest.Cl
 }
 
 func TestAHalfConnectedNewcomerIsNotReadyAndTheOthersAre(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, other := range []int{0, 1} {
 		withService(t, func(s *service) {
 			require.NoError(s.t, s.Stop(leaver))
@@ -103,6 +105,7 @@ func TestANodeIsNotReadyAfterAFailedJoin(t *testing.T) {
 }
 
 func TestTheLivingAndTheDeadAreNamed(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	withService(t, func(s *service) {
 		time.Sleep(time.Second)
 		s.Kill(2)
@@ -127,6 +130,7 @@ func TestTheLivingAndTheDeadAreNamed(t *testing.T) {
 }
 
 func TestAFailedMemberIsShownUntilItIsReplacedOrForTenMinutes(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	withNodes(t, 7, func(t *testing.T, c *actorstest.Cluster, join func(int, int) error) {
 		failed := func(after time.Duration) int {
 			time.Sleep(after)

@@ -56,6 +56,7 @@ func (s *site) stop(node int) error {
 
 // A member says goodbye to those that it knows, but a newcomer may have heard of it from a third.
 func TestANewcomerLearnsThatAMemberHasLeft(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	const leaver, newcomer = 1, 2
 	for delay := time.Duration(0); delay < 200*time.Millisecond; delay += 40 * time.Millisecond {
 		t.Run(delay.String(), func(t *testing.T) {

@@ -6,10 +6,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/internal/base/mem"
+	"railyard/internal/support/testenv"
 )
 
 // During each read, another connection uses the pool. The sizes take the usual buffer, the large one, and the way back.
 func TestGenerationKeepsAReadBufferOnlyForUnparsedBytes(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, readSize := range []int{7, 1000, readBufferSize, 3 * readBufferSize} {
 		const puts, size = 500, 1000
 		p, region := newPairWithRegion(t, puts*size, Terms{})

@@ -11,7 +11,7 @@ import (
 
 func TestWrongUsageIsOneLineAndCode2(t *testing.T) {
 	for line, word := range map[string]string{
-		"--seeds 0":                     "plays nothing",
+		"--seeds 0":                     "a positive number",
 		"--seeds many":                  `"many"`,
 		"--seeds 3 7":                   `what is "7"?`,
 		"--from -1":                     `"-1"`,

@@ -6,11 +6,14 @@ import (
 	"slices"
 	"testing"
 
+	"railyard/internal/support/testenv"
+
 	"github.com/stretchr/testify/require"
 )
 
 // Pieces of many sizes come and go in one range, and operations use random bytes of it.
 func TestTrackerCountsTheUsesOfEachPiece(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	var tracker Tracker
 	random, memory := rand.New(rand.NewPCG(1, 2)), make([]byte, 4<<20)
 	uses := make(map[*Tracked]int)

@@ -127,12 +127,14 @@ func TestSpawnedActorPaysNothingForAMessage(t *testing.T) {
 		}
 	})
 	cost := func(pid *actor.PID) float64 {
-		return testing.AllocsPerRun(200, func() {
-			s.system.Root.Send(pid, "ping")
-			<-got
-		})
+		return testing.AllocsPerRun(20, func() {
+			for range 10 {
+				s.system.Root.Send(pid, "ping")
+				<-got
+			}
+		}) / 10
 	}
 	guarded, err := s.spawn(props)
 	require.NoError(t, err)
-	require.InDelta(t, cost(s.system.Root.Spawn(props)), cost(guarded), 0)
+	require.InDelta(t, cost(s.system.Root.Spawn(props)), cost(guarded), 0.5) // a mailbox that is still running saves an allocation
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"railyard/internal/support/testenv"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -47,6 +49,7 @@ func TestWeavingKeepsLineNumbers(t *testing.T) {
 }
 
 func TestRunnerTellsBugsFromHarmlessEdits(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	module(t, sources{"main.go": `package main
 
 import "os"

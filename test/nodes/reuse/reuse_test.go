@@ -111,6 +111,7 @@ var functions = []function{
 func errorOf[T any](_ T, err error) error { return err }
 
 func TestMemoryCanBeReusedOnceAFunctionHasReturned(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	seed := testenv.Seed(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t)

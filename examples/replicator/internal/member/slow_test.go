@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/examples/replicator/internal/replica"
+	"railyard/internal/support/testenv"
 	"railyard/rail/railtest"
 )
 
@@ -112,6 +113,7 @@ func TestAHandoverWaitsForTheWritesOnSlowLinks(t *testing.T) {
 }
 
 func TestAGrowWaitsForTheWritesOnSlowLinks(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	virtually(t, func(t *testing.T) {
 		c, p, a, b := newSlowVolume(t)
 		p.slowTo(a, b)
@@ -124,6 +126,7 @@ func TestAGrowWaitsForTheWritesOnSlowLinks(t *testing.T) {
 
 // Clients wait during a handover, so it must not wait for an heir that is slower than the majority.
 func TestAHandoverDoesNotPauseWritesForASlowHeir(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	virtually(t, func(t *testing.T) {
 		c, p, a, _ := newSlowVolume(t)
 		p.slowTo(a)
