@@ -67,7 +67,7 @@ func benchPair(b *testing.B, g *ground, regions *rma.Table) (e *Endpoint, here, 
 	s, err = session.New(session.Config{Opener: true}, regions)
 	require.NoError(b, err)
 	theirs := s.Lane(0).Attach(0, 3, nil)
-	there = end{fill: func(out *rma.Gather) bool { return theirs.Fill(0, out) },
+	there = end{fill: func(out *rma.Gather) bool { return theirs.Fill(0, out) && theirs.Capture() },
 		wrote: func(out *rma.Gather, n int) error { return theirs.Wrote(0, out, n) },
 		want:  func(in *rma.Scatter) error { return theirs.Want(0, in) }, got: receiveAndCredit(s, theirs)}
 	return e, end{fill: mine.Fill, wrote: mine.Wrote, want: mine.Want, got: mine.Got}, there, s
@@ -124,7 +124,7 @@ type end struct {
 // receiveAndCredit returns a function that passes received bytes to the session and returns their credit.
 func receiveAndCredit(s *session.Session, g *session.Generation) func(in *rma.Scatter, n int) error {
 	return func(in *rma.Scatter, n int) error {
-		d, err := g.Got(0, in, n)
+		d, err := received(g, in, n)
 		for len(d) > 0 && err == nil {
 			for i := range d {
 				s.Consumed(0, d[i].Cost)

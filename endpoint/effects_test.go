@@ -48,7 +48,7 @@ func TestRemoteKeyRequestIsRefusedWithoutAnHCA(t *testing.T) {
 			default:
 			}
 		}
-		feed(t, func(out *rma.Gather) bool { return theirs.Fill(0, out) }, mine,
+		feed(t, func(out *rma.Gather) bool { return theirs.Fill(0, out) && theirs.Capture() }, mine,
 			func(out *rma.Gather, n int) error { return theirs.Wrote(0, out, n) })
 		feed(t, mine.Fill, bareReader{theirs}, mine.Wrote)
 	}
@@ -62,8 +62,16 @@ type bareReader struct{ g *session.Generation }
 
 func (h bareReader) Want(in *rma.Scatter) error { return h.g.Want(0, in) }
 func (h bareReader) Got(in *rma.Scatter, n int) error {
-	_, err := h.g.Got(0, in, n)
+	_, err := received(h.g, in, n)
 	return err
+}
+
+// received is Got, followed by the work that a reader does without the lock.
+func received(g *session.Generation, in *rma.Scatter, n int) (batch []session.Delivery, err error) {
+	for batch, err = g.Got(0, in, n); g.Paused(); batch, err = g.Resume(0) {
+		g.Work()
+	}
+	return batch, err
 }
 
 // feed passes the bytes of one write from a sender to a receiver.

@@ -100,15 +100,15 @@ func (q *writeQueue) drain(now time.Duration, s *session.Session, g *session.Gen
 	q.entries = q.entries[:0]
 }
 
-var _ rail.WriteQueue = (*link)(nil)
+var _ rail.SessionLink = (*link)(nil)
 
-// Enqueue implements rail.WriteQueue.
+// Enqueue implements rail.SessionLink.
 func (l *link) Enqueue(op any, inline bool) bool {
 	l.queue.push(queuedOp{op: op.(*session.Op)})
 	return l.token.acquire(inline)
 }
 
-// EnqueueCancel implements rail.WriteQueue.
+// EnqueueCancel implements rail.SessionLink.
 func (l *link) EnqueueCancel(op any) bool {
 	l.queue.push(queuedOp{op: op.(*session.Op), cancel: true})
 	return l.token.acquire(false)

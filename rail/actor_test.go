@@ -151,7 +151,7 @@ func TestRailGivesUpWhenThePolicyStopsIt(t *testing.T) {
 		}
 		fx.joiner.change(func(j *fakeJoiner) { j.of(9).joined = true })
 		conn := fx.kind.connect()
-		fx.send(&Accepted{Generation: 9, Conn: conn, Link: fakeLink{}})
+		fx.send(&Accepted{Generation: 9, Conn: conn, Link: fakeLink{j: fx.joiner, g: 9}})
 		fx.sleep(10 * time.Second)
 		assert.Equal(t, 1, fx.kind.count())
 		assert.Equal(t, Down, fx.status().State)
@@ -239,7 +239,7 @@ func TestAcceptingRailNeverDials(t *testing.T) {
 		accept := func(g wire.Generation) *fakeConn {
 			fx.joiner.change(func(j *fakeJoiner) { j.of(g).joined = true })
 			conn := fx.kind.connect()
-			fx.send(&Accepted{Generation: g, Conn: conn, Link: fakeLink{}})
+			fx.send(&Accepted{Generation: g, Conn: conn, Link: fakeLink{j: fx.joiner, g: g}})
 			return conn
 		}
 		first := accept(1)
@@ -339,7 +339,7 @@ func TestDialTimeoutIsPathFailure(t *testing.T) {
 func TestHandshakeTimesOut(t *testing.T) {
 	runFixture(t, fixed(supervision.Directive{Delay: time.Minute}), func(t *testing.T, fx *fixture) {
 		fx.joiner.change(func(j *fakeJoiner) {
-			j.join = func(_ context.Context, _ wire.Generation, conn Conn) (Link, error) {
+			j.join = func(_ context.Context, _ wire.Generation, conn Conn) (SessionLink, error) {
 				// A peer that says nothing, and a handshake that does not look at its context.
 				_, err := conn.Read(nil)
 				return nil, err
@@ -359,7 +359,7 @@ func TestHandshakeTimesOut(t *testing.T) {
 func TestLateHandshakeIsReportedLost(t *testing.T) {
 	runFixture(t, fixed(supervision.Directive{Delay: time.Minute}), func(t *testing.T, fx *fixture) {
 		fx.joiner.change(func(j *fakeJoiner) {
-			j.join = func(context.Context, wire.Generation, Conn) (Link, error) {
+			j.join = func(context.Context, wire.Generation, Conn) (SessionLink, error) {
 				time.Sleep(3 * time.Second)
 				return fakeLink{}, nil
 			}
@@ -374,7 +374,7 @@ func TestLateHandshakeIsReportedLost(t *testing.T) {
 func TestStopDuringHandshakeReportsGenerationLost(t *testing.T) {
 	runFixture(t, nil, func(t *testing.T, fx *fixture) {
 		fx.joiner.change(func(j *fakeJoiner) {
-			j.join = func(context.Context, wire.Generation, Conn) (Link, error) {
+			j.join = func(context.Context, wire.Generation, Conn) (SessionLink, error) {
 				time.Sleep(100 * ms)
 				return fakeLink{}, nil
 			}
@@ -391,7 +391,7 @@ func TestStopDuringHandshakeReportsGenerationLost(t *testing.T) {
 func TestPanicInJoinIsBugFailure(t *testing.T) {
 	runFixture(t, fixed(supervision.Directive{Delay: time.Minute}), func(t *testing.T, fx *fixture) {
 		fx.joiner.change(func(j *fakeJoiner) {
-			j.join = func(context.Context, wire.Generation, Conn) (Link, error) { panic("session bug") }
+			j.join = func(context.Context, wire.Generation, Conn) (SessionLink, error) { panic("session bug") }
 		})
 		fx.send(&Connect{})
 		require.Len(t, fx.broke(), 1)

@@ -76,7 +76,7 @@ type gatedKind interface {
 }
 
 // dial connects and runs the handshake. It blocks until then, until a timeout, or until the attempt ends.
-func (a *attempt) dial() (link Link, err error) {
+func (a *attempt) dial() (link SessionLink, err error) {
 	defer func() {
 		if value := recover(); value != nil {
 			link, err = nil, &PanicError{Value: value, Stack: debug.Stack()}
@@ -101,7 +101,7 @@ func (a *attempt) dial() (link Link, err error) {
 	return a.join(conn)
 }
 
-func (a *attempt) join(conn Conn) (Link, error) {
+func (a *attempt) join(conn Conn) (SessionLink, error) {
 	ctx, done := context.WithTimeout(a.ctx, runqueue.Extend(a.cfg.HandshakeTimeout))
 	defer done()
 	// Killing the connection unblocks a handshake that ignores its context.
@@ -152,7 +152,7 @@ func (a *attempt) markJoined() bool {
 }
 
 // run starts the connection's reader and writer, unless the attempt has ended. It reports whether it did.
-func (a *attempt) run(link Link, lost func(error)) bool {
+func (a *attempt) run(link SessionLink, lost func(error)) bool {
 	// The lock keeps Close from running first. That is safe because Run only starts goroutines, and sends no message.
 	a.mu.Lock()
 	defer a.mu.Unlock()

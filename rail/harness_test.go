@@ -157,7 +157,11 @@ func blackHoled(ctx context.Context) (Conn, error) {
 }
 
 // fakeLink is never called: fakeConn moves no bytes.
-type fakeLink struct{ Link }
+type fakeLink struct {
+	Link
+	j *fakeJoiner
+	g wire.Generation
+}
 
 // generationRecord is what the fake session knows of one generation.
 type generationRecord struct {
@@ -175,7 +179,7 @@ type fakeJoiner struct {
 	generations map[wire.Generation]*generationRecord
 	journal     []string
 	// join, where set, replaces the handshake. silent: beats are not answered. unknown: Vitals knows nothing. idle: no work is open.
-	join            func(ctx context.Context, g wire.Generation, conn Conn) (Link, error)
+	join            func(ctx context.Context, g wire.Generation, conn Conn) (SessionLink, error)
 	silent, unknown bool
 	idle            bool
 	answered        time.Duration
@@ -205,11 +209,11 @@ func (j *fakeJoiner) NextGeneration(wire.RailID) wire.Generation {
 	return j.last
 }
 
-func (j *fakeJoiner) Join(ctx context.Context, _ wire.RailID, g wire.Generation, conn Conn) (Link, error) {
+func (j *fakeJoiner) Join(ctx context.Context, _ wire.RailID, g wire.Generation, conn Conn) (SessionLink, error) {
 	j.mu.Lock()
 	join := j.join
 	j.mu.Unlock()
-	link, err := Link(fakeLink{}), error(nil)
+	link, err := SessionLink(fakeLink{j: j, g: g}), error(nil)
 	if join != nil {
 		link, err = join(ctx, g, conn)
 	}
@@ -278,16 +282,14 @@ func (j *fakeJoiner) Lost(_ wire.RailID, g wire.Generation, cause error) {
 	j.note("lost %d", g)
 }
 
-func (j *fakeJoiner) Offer(_ wire.RailID, g wire.Generation, _ any) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.of(g).offers++
+func (l fakeLink) Enqueue(any, bool) bool {
+	l.j.change(func(j *fakeJoiner) { j.of(l.g).offers++ })
+	return false
 }
 
-func (j *fakeJoiner) Withdraw(_ wire.RailID, g wire.Generation, op any) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.note("withdraw %d %v", g, op)
+func (l fakeLink) EnqueueCancel(op any) bool {
+	l.j.change(func(j *fakeJoiner) { j.note("withdraw %d %v", l.g, op) })
+	return false
 }
 
 func (j *fakeJoiner) change(f func(*fakeJoiner)) {
@@ -339,6 +341,7 @@ func newFixture(t *testing.T, change func(*Config)) *fixture {
 	if change != nil {
 		change(&cfg)
 	}
+	cfg.RailProps = describing(cfg.RailProps)
 	props, err := Props(cfg)
 	require.NoError(t, err)
 	fx.system.EventStream.Subscribe(func(evt any) {
@@ -384,7 +387,7 @@ func (fx *fixture) endProbation() {
 
 func (fx *fixture) status() *Status {
 	fx.t.Helper()
-	s, err := fx.system.Root.RequestFuture(fx.rail, &Describe{}, time.Second).Result()
+	s, err := fx.system.Root.RequestFuture(fx.rail, describe{}, time.Second).Result()
 	require.NoError(fx.t, err)
 	return s.(*Status)
 }
@@ -471,4 +474,54 @@ func runFixture(t *testing.T, change func(*Config), run func(t *testing.T, fx *f
 		defer fx.close()
 		run(t, fx)
 	})
+}
+
+// describe asks the rail for its status.
+type describe struct{}
+
+// describing adds the middleware that answers describe to a rail's own, which may be nil.
+func describing(own func(*actor.Props) *actor.Props) func(*actor.Props) *actor.Props {
+	return func(p *actor.Props) *actor.Props {
+		p = p.Configure(actor.WithReceiverMiddleware(func(next actor.ReceiverFunc) actor.ReceiverFunc {
+			return func(c actor.ReceiverContext, m *actor.MessageEnvelope) {
+				if _, asked := m.Message.(describe); asked {
+					c.ActorSystem().Root.Send(m.Sender, c.Actor().(*railActor).status())
+					return
+				}
+				next(c, m)
+			}
+		}))
+		if own != nil {
+			p = own(p)
+		}
+		return p
+	}
+}
+
+// status returns what the rail actor knows. It lacks the rates and byte counts, which the session keeps.
+func (r *railActor) status() *Status {
+	s := &Status{
+		Local: r.cfg.Local, Remote: r.cfg.Remote, ID: r.cfg.ID, Peer: r.cfg.Peer, State: r.state,
+	}
+	if r.cfg.Kind != nil {
+		s.Kind = r.cfg.Kind.Name()
+	}
+	share := 1.0
+	if c := r.current; c != nil {
+		s.Generation = uint64(c.attempt.Load().generation)
+		if v, ok := r.cfg.Joiner.Vitals(r.cfg.ID, wire.Generation(s.Generation)); ok && c.live {
+			s.BytesInFlight, s.RoundTrip, share = v.InFlight, v.RTT, 1-v.Withheld
+		}
+	}
+	switch r.state {
+	case Up, Probation:
+		s.Weight = share
+	case Suspect:
+		s.Reason = fmt.Sprint(r.monitor.cause)
+	case Connecting, Down:
+		if r.persistent.lastFailure != nil {
+			s.Reason = r.persistent.lastFailure.Error()
+		}
+	}
+	return s
 }

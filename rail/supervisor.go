@@ -111,7 +111,6 @@ func (r *railActor) onDecision(_ actor.Supervisor, _ *actor.PID, f supervision.F
 	a.end(&f)
 	carried := c.live
 	c.live = false
-	r.persistent.restarts++
 	r.persistent.lastFailure = &f
 	r.logFailure(c, f, d)
 	if c == r.current && carried {

@@ -21,7 +21,7 @@ type transport struct {
 	cfg     *Config
 	child   *transportChild
 	attempt *attempt
-	queue   WriteQueue // of the attempt's link, if it has one
+	link    SessionLink // the attempt's, once its connection runs
 }
 
 // Receive implements actor.Actor.
@@ -73,9 +73,7 @@ func (t *transport) Receive(ctx actor.Context) {
 // write queues operations for the connection's next write, and starts that write unless one is already due.
 func (t *transport) write(op any, inline bool) {
 	switch {
-	case t.queue == nil:
-		t.cfg.Joiner.Offer(t.cfg.ID, t.attempt.generation, op)
-	case !t.queue.Enqueue(op, inline):
+	case !t.link.Enqueue(op, inline):
 	case inline:
 		t.attempt.conn.WriteNow()
 	default:
@@ -84,22 +82,20 @@ func (t *transport) write(op any, inline bool) {
 }
 
 func (t *transport) cancel(op any) {
-	if t.queue == nil {
-		t.cfg.Joiner.Withdraw(t.cfg.ID, t.attempt.generation, op)
-	} else if t.queue.EnqueueCancel(op) {
+	if t.link.EnqueueCancel(op) {
 		t.attempt.conn.Kick()
 	}
 }
 
-// holds reports whether a message is for the current generation. Messages for an earlier one stay in the mailbox across a restart, and can
-// be dropped because the session has rerouted their work.
+// holds reports whether a message is for the running generation. Messages for an earlier one stay in the mailbox across a restart. Like
+// those for one that has ended before it ran, they can be dropped, because the session reroutes their work.
 func (t *transport) holds(lane wire.RailID, g wire.Generation) bool {
-	return t.attempt != nil && lane == t.cfg.ID && g == t.attempt.generation
+	return t.link != nil && lane == t.cfg.ID && g == t.attempt.generation
 }
 
 // start runs the attempt that the rail has prepared.
 func (t *transport) start(ctx actor.Context) {
-	t.attempt, t.queue = t.child.attempt.Load(), nil
+	t.attempt, t.link = t.child.attempt.Load(), nil
 	if link := t.child.accepted; link != nil {
 		t.attach(ctx, link)
 		return
@@ -119,7 +115,7 @@ func (t *transport) start(ctx actor.Context) {
 }
 
 // attach hands the connection to the session, and starts its reader and writer.
-func (t *transport) attach(ctx actor.Context, link Link) {
+func (t *transport) attach(ctx actor.Context, link SessionLink) {
 	a, root, self := t.attempt, ctx.ActorSystem().Root, ctx.Self()
 	if !a.attach() {
 		return
@@ -128,7 +124,7 @@ func (t *transport) attach(ctx actor.Context, link Link) {
 	if !a.run(link, func(err error) { root.Send(self, &broken{attempt: a, cause: err}) }) {
 		return
 	}
-	t.queue, _ = link.(WriteQueue)
+	t.link = link
 	ctx.Send(ctx.Parent(), &transportAttached{attempt: a})
 }
 

@@ -341,7 +341,7 @@ func TestRailUnderRandomFaults(t *testing.T) {
 func (fx *fixture) acceptNext() {
 	g := fx.joiner.NextGeneration(7)
 	fx.joiner.change(func(j *fakeJoiner) { j.of(g).joined = true })
-	fx.system.Root.Send(fx.rail, &Accepted{Generation: g, Conn: fx.kind.connect(), Link: fakeLink{}})
+	fx.system.Root.Send(fx.rail, &Accepted{Generation: g, Conn: fx.kind.connect(), Link: fakeLink{j: fx.joiner, g: g}})
 }
 
 // randomEvent applies one random command or fault.

@@ -178,6 +178,7 @@ func (e *end) acknowledge(id wire.RailID, written []byte) {
 func (e *end) write(g *session.Generation) (b []byte) {
 	var out rma.Gather
 	for g.Fill(e.now, &out) {
+		require.True(e.t, g.Capture())
 		b = append(b, bytes.Join(out.Bufs, nil)...)
 		require.NoError(e.t, g.Wrote(e.now, &out, out.Size()))
 	}
@@ -188,6 +189,9 @@ func (e *end) read(g *session.Generation, b []byte) {
 	var in rma.Scatter
 	require.NoError(e.t, g.Want(e.now, &in))
 	deliveries, err := g.Got(e.now, &in, copy(slices.Collect(in.Buffers())[0], b))
+	for ; g.Paused(); deliveries, err = g.Resume(e.now) {
+		g.Work()
+	}
 	for ; len(deliveries) > 0; deliveries, err = g.Delivered(e.now) {
 		require.NoError(e.t, err)
 	}

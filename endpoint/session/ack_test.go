@@ -24,7 +24,7 @@ func TestUnconfirmedRefusalsAreBounded(t *testing.T) {
 			require.NoError(t, g.Want(p.now, &p.scatter))
 			n := p.scatter.Spread(stream)
 			stream = stream[n:]
-			if _, err := g.Got(p.now, &p.scatter, n); err != nil {
+			if _, err := received(g, p.now, &p.scatter, n); err != nil {
 				return err
 			}
 		}
@@ -72,7 +72,7 @@ func TestOneAckCoversMoreOfLargerOperations(t *testing.T) {
 		for at, g := 0, p.g[1]; !g.tx.token; {
 			require.NoError(t, g.Want(p.now, &p.scatter))
 			n := p.scatter.Spread(b[at:])
-			_, err := g.Got(p.now, &p.scatter, n)
+			_, err := received(g, p.now, &p.scatter, n)
 			require.NoError(t, err)
 			at += n
 		}

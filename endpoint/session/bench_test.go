@@ -101,10 +101,9 @@ func BenchmarkUnderLock(b *testing.B) {
 		{"message200B", 0, 200, 256}, {"message32KiB", 0, 32 << 10, 16}, {"put8B", Put, 8, 64}, {"put2KiB", Put, 2 << 10, 64},
 		{"put4KiB", Put, 4 << 10, 64}, {"get4KiB", Get, 4 << 10, 64}, {"chunk1MiB", Put, 1 << 20, 4},
 	} {
-		for _, mode := range []struct{ sums, unlocked bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
-			b.Run(fmt.Sprintf("%s/checksums=%t/unlocked=%t", c.name, mode.sums, mode.unlocked), func(b *testing.B) {
-				p, region := newUnlockedPair(b, c.size, mode.sums, feature.All())
-				p.g[0].unlocked, p.g[1].unlocked = mode.unlocked, mode.unlocked
+		for _, sums := range []bool{false, true} {
+			b.Run(fmt.Sprintf("%s/checksums=%t", c.name, sums), func(b *testing.B) {
+				p, region := newAgreedPair(b, c.size, sums, feature.All())
 				s, key, data, ops := p.s[0], region.Key(), make([]byte, c.size), make([]Op, c.together)
 				m := Message{Target: s.Intern("target"), Type: s.Intern("type"), Payload: data}
 				for b.Loop() {

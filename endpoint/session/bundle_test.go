@@ -55,7 +55,7 @@ func TestBundledPutsAreAcknowledgedAndReroutedSeparately(t *testing.T) {
 	var all []byte
 	var plan rma.Gather
 	for _, ends := range h.gens {
-		if ends[0].tx.token && ends[0].Fill(h.now, &plan) && g == nil {
+		if ends[0].tx.token && filled(ends[0], h.now, &plan) && g == nil {
 			g, far = ends[0], ends[1]
 			for _, b := range plan.Bufs {
 				all = append(all, b...)

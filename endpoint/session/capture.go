@@ -8,7 +8,7 @@ import (
 	"railyard/wire"
 )
 
-// With Terms.Unlocked, Fill only reserves scratch memory for small payloads. Capture then copies and checksums them without the lock.
+// Fill only reserves scratch memory for small payloads. Capture then copies and checksums them without the lock.
 
 const (
 	// lockedCopy is the size up to which copying under the lock is cheaper than arranging to copy without it.
@@ -31,7 +31,7 @@ type capture struct {
 }
 
 // defersCopy reports whether a small payload of n bytes is left to Capture.
-func (p *writePlan) defersCopy(n int) bool { return p.g.unlocked && (n > lockedCopy || p.g.sums) }
+func (p *writePlan) defersCopy(n int) bool { return n > lockedCopy || p.g.sums }
 
 // reserve extends scratch for a payload that Capture will copy. With checksums, scratch must end with the payload's header.
 func (p *writePlan) reserve(o *Op, source []byte) { p.reserveBody(o, len(source)).source = source }
@@ -55,7 +55,7 @@ func (p *writePlan) anchorCaptures() {
 	}
 }
 
-// Capture completes the plan that Fill has made under Terms.Unlocked. The writer calls it without the lock. If it returns false, a source
+// Capture completes the plan that Fill has made. The writer calls it without the lock. If it returns false, a source
 // was revoked or unreadable: none of the plan may be written, and Wrote must be called with 0 bytes.
 func (g *Generation) Capture() bool { return g.plan.capture() }
 

@@ -73,11 +73,11 @@ func TestReplannedChunkKeepsItsChecksum(t *testing.T) {
 	p, region := newSummedPair(t, size)
 	op := Op{Kind: Put, Data: bytes.Repeat([]byte{7}, size)}
 	p.start(&op, region)
-	require.True(t, p.g[0].Fill(p.now, &p.plan))
+	require.True(t, filled(p.g[0], p.now, &p.plan))
 	require.False(t, p.plan.Sums[0].Known)
 	p.plan.Seal()
 	require.NoError(t, p.g[0].Wrote(p.now, &p.plan, 0))
-	require.True(t, p.g[0].Fill(p.now, &p.plan))
+	require.True(t, filled(p.g[0], p.now, &p.plan))
 	require.True(t, p.plan.Sums[0].Known)
 	require.Equal(t, wire.Sum(0, op.Data), p.plan.Sums[0].Value)
 	p.plan.Seal()
@@ -99,7 +99,7 @@ func TestRevokeBeforeVerificationRefusesThePut(t *testing.T) {
 	head := wire.SummedHeader
 	require.NoError(t, to.Want(p.now, sc))
 	copy(sc.First, b[:head])
-	_, err := to.Got(p.now, sc, head)
+	_, err := received(to, p.now, sc, head)
 	require.NoError(t, err)
 	require.NoError(t, to.Want(p.now, sc))
 	require.Len(t, sc.First, size)
@@ -107,7 +107,7 @@ func TestRevokeBeforeVerificationRefusesThePut(t *testing.T) {
 	require.NoError(t, region.Revoke())
 	sc.Tally(size)
 	require.True(t, sc.Lapsed)
-	_, err = to.Got(p.now, sc, size)
+	_, err = received(to, p.now, sc, size)
 	require.NoError(t, err)
 	p.settle()
 	require.ErrorIs(t, op.err(), rma.ErrRevoked)
@@ -122,7 +122,7 @@ func TestRevokeBeforeCopySendsZerosAndFailsTheGet(t *testing.T) {
 	require.True(t, p.move(0))
 	p.carryOut(1)
 	owner := p.g[1]
-	require.True(t, owner.Fill(p.now, &p.plan))
+	require.True(t, filled(owner, p.now, &p.plan))
 	require.NoError(t, region.Revoke())
 	p.plan.Seal()
 	require.True(t, p.plan.Sums[0].Padded)
@@ -140,6 +140,6 @@ func TestCopiedRepliesUseShortPlans(t *testing.T) {
 	p.start(&Op{Kind: Get, Data: make([]byte, size)}, region)
 	require.True(t, p.move(0))
 	p.carryOut(1)
-	require.True(t, p.g[1].Fill(p.now, &p.plan))
+	require.True(t, filled(p.g[1], p.now, &p.plan))
 	require.InDelta(t, maxWritePlan, p.plan.Size(), 64<<10)
 }

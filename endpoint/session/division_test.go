@@ -50,7 +50,7 @@ func (d *divider) round() (chunks [][]int) {
 	chunks = make([][]int, len(d.lanes))
 	var writers []int
 	for i, g := range d.lanes {
-		if g.Fill(d.now, &plans[i]) {
+		if filled(g, d.now, &plans[i]) {
 			writers = append(writers, i)
 		}
 		for _, e := range g.plan.entries {

@@ -100,7 +100,7 @@ func TestStillWaitsForReadInProgress(t *testing.T) {
 	require.NoError(t, g.Want(2*time.Second, &sc))
 	s.Close(3*time.Second, ErrFenced)
 	require.False(t, s.Still(), "a read call is in progress")
-	deliveries, _ := g.Got(4*time.Second, &sc, 0)
+	deliveries, _ := received(g, 4*time.Second, &sc, 0)
 	require.Empty(t, deliveries)
 	require.True(t, s.Still())
 }

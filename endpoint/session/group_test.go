@@ -24,12 +24,12 @@ func TestGroupIsReadWithOneCall(t *testing.T) {
 	require.Equal(t, size*puts+(puts+1)*wire.HeaderSize, len(b))
 	require.NoError(t, g.Want(p.now, &p.scatter))
 	n := p.scatter.Spread(b[:readBufferSize]) // the first read can only fill the buffer
-	_, err := g.Got(p.now, &p.scatter, n)
+	_, err := received(g, p.now, &p.scatter, n)
 	require.NoError(t, err)
 	require.NoError(t, g.Want(p.now, &p.scatter))
 	require.Equal(t, len(b)-n, p.scatter.Spread(b[n:]))
 	require.Len(t, p.scatter.Parts, puts-2)
-	_, err = g.Got(p.now, &p.scatter, len(b)-n)
+	_, err = received(g, p.now, &p.scatter, len(b)-n)
 	require.NoError(t, err)
 	require.EqualValues(t, puts, g.acks.applied)
 	for i := range puts {
@@ -76,7 +76,7 @@ func TestChunksBeforeMalformedHeaderInGroupAreCounted(t *testing.T) {
 	p, region := newFastPair(t, 16)
 	b := groupOfPuts(region, wire.Chunk{}, wire.Chunk{Base: 4}, wire.Chunk{Base: 8, Position: 1}, wire.Chunk{Base: 12})
 	require.NoError(t, p.g[1].Want(p.now, &p.scatter))
-	_, err := p.g[1].Got(p.now, &p.scatter, p.scatter.Spread(append(b, "aaaabbbbccccdddd"...)))
+	_, err := received(p.g[1], p.now, &p.scatter, p.scatter.Spread(append(b, "aaaabbbbccccdddd"...)))
 	require.ErrorIs(t, err, wire.ErrMalformed)
 	assert.True(t, p.g[1].rx.rejected)
 	assert.EqualValues(t, 2, p.g[1].acks.applied)
@@ -115,7 +115,7 @@ func TestRevokedRegionInGroupRefusesOnlyItsPut(t *testing.T) {
 			n = p.scatter.Spread(b)
 			p.scatter.Release()
 		}
-		_, err := g.Got(p.now, &p.scatter, n)
+		_, err := received(g, p.now, &p.scatter, n)
 		require.NoError(t, err)
 		return n
 	}
@@ -128,7 +128,7 @@ func TestRevokedRegionInGroupRefusesOnlyItsPut(t *testing.T) {
 	n := p.scatter.Spread(rest)
 	p.scatter.Release()
 	require.Equal(t, 4, n)
-	_, err := g.Got(p.now, &p.scatter, n)
+	_, err := received(g, p.now, &p.scatter, n)
 	require.NoError(t, err)
 	for rest = rest[n:]; len(rest) > 0; {
 		rest = rest[give(rest):]

@@ -73,7 +73,7 @@ func TestCloseReportsOnlyTransmittedWorkAsUnknown(t *testing.T) {
 				h.carryOut(0)
 				var plan rma.Gather
 				if stage != "queued" {
-					require.True(t, g.Fill(h.now, &plan))
+					require.True(t, filled(g, h.now, &plan))
 				}
 				switch stage {
 				case "planned and not written":
@@ -88,7 +88,7 @@ func TestCloseReportsOnlyTransmittedWorkAsUnknown(t *testing.T) {
 				got, unknown := results(t, s), stage == "being written" || stage == "written"
 				requireOutcome(t, got[o], unknown)
 				requireOutcome(t, got[flush], unknown)
-				require.False(t, g.Fill(h.now, &plan), "a closed session writes nothing")
+				require.False(t, filled(g, h.now, &plan), "a closed session writes nothing")
 			})
 		}
 	}

@@ -178,7 +178,7 @@ func (p *pair) start(o *Op, region *rma.Region) {
 
 // written makes one write at side 0, and returns its bytes without delivering them.
 func (p *pair) written() []byte {
-	require.True(p.tb, p.g[0].Fill(p.now, &p.plan))
+	require.True(p.tb, filled(p.g[0], p.now, &p.plan))
 	p.plan.Seal()
 	b := slices.Concat(p.plan.Bufs...)
 	require.NoError(p.tb, p.g[0].Wrote(p.now, &p.plan, len(b)))
@@ -202,12 +202,12 @@ func pattern(seed, size int) []byte {
 	return b
 }
 
-// newUnlockedPair returns a pair with Terms.Unlocked, as endpoints use it, and a region at side 1 that is filled with sevens.
-func newUnlockedPair(tb testing.TB, size int, sums bool, features feature.Set) (*pair, *rma.Region) {
+// newAgreedPair returns a pair that has agreed on some features, and a region at side 1 that is filled with sevens.
+func newAgreedPair(tb testing.TB, size int, sums bool, features feature.Set) (*pair, *rma.Region) {
 	regions := newTable()
 	region, err := regions.Register(bytes.Repeat([]byte{7}, size), rma.RemoteWrite|rma.RemoteRead)
 	require.NoError(tb, err)
-	p := newPairUnder(tb, regions, Terms{Unlocked: true, Checksums: sums})
+	p := newPairUnder(tb, regions, Terms{Checksums: sums})
 	for _, s := range p.s {
 		s.SetProtocol(feature.Protocol{Version: wire.Version, Features: features})
 	}
@@ -242,11 +242,24 @@ func (p *pair) arrive(b []byte) (targets []string, err error) {
 		n := p.scatter.Spread(b)
 		b = b[n:]
 		var ds []Delivery
-		for ds, err = g.Got(p.now, &p.scatter, n); len(ds) > 0; ds, err = g.Delivered(p.now) {
+		for ds, err = received(g, p.now, &p.scatter, n); len(ds) > 0; ds, err = g.Delivered(p.now) {
 			for _, d := range ds {
 				targets = append(targets, d.Target.S)
 			}
 		}
 	}
 	return targets, err
+}
+
+// filled is Fill, followed by the copies that a writer makes without the lock.
+func filled(g *Generation, now time.Duration, plan *rma.Gather) bool {
+	return g.Fill(now, plan) && g.Capture()
+}
+
+// received is Got, followed by the work that a reader does without the lock.
+func received(g *Generation, now time.Duration, in *rma.Scatter, n int) (ds []Delivery, err error) {
+	for ds, err = g.Got(now, in, n); g.Paused(); ds, err = g.Resume(now) {
+		g.Work()
+	}
+	return ds, err
 }

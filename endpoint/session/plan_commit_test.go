@@ -27,13 +27,13 @@ func TestUnwrittenChunksLeaveALaneThatHasBecomeAStandby(t *testing.T) {
 	s.Start(now, put)
 	acceptOffers()
 	var plan rma.Gather
-	require.True(t, first.Fill(now, &plan))
+	require.True(t, filled(first, now, &plan))
 	require.False(t, put.hasUnsent())
 	first.offer(put) // as when another lane has failed with one of its chunks
 	s.Lane(1).SetUse(now, Active)
 	s.Lane(0).SetUse(now, Standby)
 	require.NoError(t, first.Wrote(now, &plan, 0))
 	acceptOffers()
-	require.True(t, second.Fill(now, &plan))
+	require.True(t, filled(second, now, &plan))
 	require.Greater(t, plan.Size(), len(put.Data))
 }

@@ -276,7 +276,7 @@ func TestRDMACompletionMayPrecedeWrote(t *testing.T) {
 	h.s[0].Start(h.now, o)
 	h.carryOut(0)
 	var plan rma.Gather
-	require.True(t, g.Fill(h.now, &plan))
+	require.True(t, filled(g, h.now, &plan))
 	require.Len(t, plan.Places, 1)
 	require.NoError(t, g.Placed(h.now, 1), "the HCA may complete a write before Wrote")
 	require.NoError(t, g.Wrote(h.now, &plan, plan.Size()))
@@ -285,7 +285,7 @@ func TestRDMACompletionMayPrecedeWrote(t *testing.T) {
 	o2 := &Op{Kind: Put, Region: key.Region(), Token: key.Token(), Data: make([]byte, 64<<10)}
 	h.s[0].Start(h.now, o2)
 	h.carryOut(0)
-	require.True(t, g.Fill(h.now, &plan))
+	require.True(t, filled(g, h.now, &plan))
 	require.NoError(t, g.Placed(h.now, 2))
 	require.Error(t, g.Wrote(h.now, &plan, plan.Size()), "more are complete than were posted")
 }
@@ -302,7 +302,7 @@ func TestRDMAWriteIsPostedOnlyWithItsFrame(t *testing.T) {
 	h.s[0].Start(h.now, o)
 	h.carryOut(0)
 	var plan rma.Gather
-	require.True(t, g.Fill(h.now, &plan))
+	require.True(t, filled(g, h.now, &plan))
 	require.GreaterOrEqual(t, len(plan.Places), 2)
 	n := plan.Places[1].At // the second frame is not begun
 	bytes := slices.Concat(plan.Bufs...)[:n]
@@ -353,7 +353,7 @@ func TestAccessErrorDuringWriteInvalidatesKey(t *testing.T) {
 	h.s[0].Start(h.now, &Op{Kind: Put, Region: key.Region(), Token: key.Token(), Data: make([]byte, 900<<10)})
 	h.carryOut(0)
 	var plan rma.Gather
-	require.True(t, g.Fill(h.now, &plan))
+	require.True(t, filled(g, h.now, &plan))
 	require.NotEmpty(t, plan.Places)
 	require.NoError(t, g.PlaceFailed(h.now, 0, rma.ErrAccess))
 	require.Empty(t, other.keys.cache, "the failed write is found in the plan")

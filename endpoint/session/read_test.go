@@ -19,7 +19,7 @@ func TestReadInProgressAppliesNothingAfterClose(t *testing.T) {
 	near, far := h.gens[0][0], h.gens[0][1]
 	require.NoError(t, h.s[0].Send(h.now, &Message{Target: h.s[0].Intern("target"), Type: h.s[0].Intern("type"), Payload: []byte("late")}))
 	var plan rma.Gather
-	require.True(t, near.Fill(h.now, &plan))
+	require.True(t, filled(near, h.now, &plan))
 	bytes := slices.Concat(plan.Bufs...)
 	require.NoError(t, near.Wrote(h.now, &plan, len(bytes)))
 
@@ -30,7 +30,7 @@ func TestReadInProgressAppliesNothingAfterClose(t *testing.T) {
 	require.Equal(t, len(bytes), n)
 	h.s[1].Close(h.now, errors.New("over"))
 	require.False(t, far.IsQuiet(), "a call is open")
-	deliveries, err := far.Got(h.now, &sc, n)
+	deliveries, err := received(far, h.now, &sc, n)
 	require.NoError(t, err)
 	require.Empty(t, deliveries)
 	require.Equal(t, applied, far.acks.applied)
@@ -106,7 +106,7 @@ func TestReaderPollsForTheAckOfAPageInFlight(t *testing.T) {
 		require.True(t, p.move(0))
 		put()
 		var plan rma.Gather
-		require.True(t, p.g[0].Fill(p.now, &plan))
+		require.True(t, filled(p.g[0], p.now, &plan))
 		require.NoError(t, p.g[0].Wrote(p.now, &plan, plan.Size()))
 		require.True(t, p.move(1))
 		var next rma.Scatter
@@ -155,7 +155,7 @@ func TestReadersErrorStaysTheCauseWhateverFencesTheGeneration(t *testing.T) {
 		g := h.gens[0][1]
 		var sc rma.Scatter
 		require.NoError(t, g.Want(h.now, &sc))
-		_, err := g.Got(h.now, &sc, sc.Spread(bytes.Repeat([]byte{0xff}, 64)))
+		_, err := received(g, h.now, &sc, sc.Spread(bytes.Repeat([]byte{0xff}, 64)))
 		require.Error(t, err)
 		fence(g)
 		require.ErrorIs(t, g.life.cause, err, name)

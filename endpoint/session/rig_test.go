@@ -102,7 +102,7 @@ func (h *rig) move(i int, ends *[2]*Generation) bool {
 	h.now += time.Microsecond
 	from, to := ends[i], ends[1-i]
 	var plan rma.Gather
-	if !from.tx.token || from.Fenced() || to.Fenced() || !from.Fill(h.now, &plan) {
+	if !from.tx.token || from.Fenced() || to.Fenced() || !filled(from, h.now, &plan) {
 		return false
 	}
 	h.posted[from] = append(h.posted[from], slices.Clone(plan.Places)...)
@@ -119,7 +119,7 @@ func (h *rig) arrive(to *Generation, bytes []byte) {
 		var sc rma.Scatter
 		require.NoError(h.t, to.Want(h.now, &sc))
 		n := sc.Spread(bytes)
-		ds, err := to.Got(h.now, &sc, n)
+		ds, err := received(to, h.now, &sc, n)
 		for err == nil && len(ds) > 0 {
 			ds, err = to.Delivered(h.now)
 		}

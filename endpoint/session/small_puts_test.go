@@ -35,7 +35,7 @@ func TestCachedLeaseDoesNotBypassAccessChecks(t *testing.T) {
 		stream = append(f.Append(stream), byte('a'+i), byte('a'+i))
 	}
 	require.NoError(t, p.g[1].Want(p.now, &p.scatter))
-	_, err := p.g[1].Got(p.now, &p.scatter, p.scatter.Spread(stream))
+	_, err := received(p.g[1], p.now, &p.scatter, p.scatter.Spread(stream))
 	require.NoError(t, err)
 	assert.EqualValues(t, 6, p.g[1].acks.applied)
 	assert.Equal(t, "aabb\x00\x00ff", string(both[0].Bytes()))
@@ -79,7 +79,7 @@ func TestPutsInRowSucceedAndFailSeparately(t *testing.T) {
 	// A tombstone that precedes the row forces the target to apply it put by put.
 	p.s[1].tombs.puts[ops[canceled].ID] = &tombstone{}
 	require.NoError(t, p.g[1].Want(p.now, &p.scatter))
-	d, err := p.g[1].Got(p.now, &p.scatter, p.scatter.Spread(stream))
+	d, err := received(p.g[1], p.now, &p.scatter, p.scatter.Spread(stream))
 	require.NoError(t, err)
 	require.Len(t, d, 1)
 	_, err = p.g[1].Delivered(p.now)

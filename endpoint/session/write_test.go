@@ -21,7 +21,7 @@ func TestBreakOffDuringWriteReroutesThePlan(t *testing.T) {
 		var g *Generation
 		var plan rma.Gather
 		for _, ends := range h.gens {
-			if ends[0].tx.token && ends[0].Fill(h.now, &plan) {
+			if ends[0].tx.token && filled(ends[0], h.now, &plan) {
 				g = ends[0]
 				if written {
 					var all []byte

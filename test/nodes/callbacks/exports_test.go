@@ -31,7 +31,7 @@ var noPlace = map[string]string{
 	"actors/actorstest": "a test kit", "rail/railtest": "a test kit", "rail/faultproxy": "a test kit",
 	"endpoint/session": "plumbing", "endpoint.Host": "plumbing", "endpoint.Config.Look": "plumbing",
 	"rail.Config": "plumbing", "rail.DevicesConfig": "plumbing", "rail.LinkSource": "plumbing", "rail.Joiner": "plumbing",
-	"rail.Link": "plumbing", "rail.WriteQueue": "plumbing", "rail.Placer": "plumbing", "rail.Direct": "plumbing",
+	"rail.Link": "plumbing", "rail.SessionLink": "plumbing", "rail.Placer": "plumbing", "rail.Direct": "plumbing",
 	"rma.Canceler": "plumbing", "rma.PID": "it is *actor.PID",
 
 	"rail.Conn": connection, "rail.KeptAlive": connection, "rail.LossCounter": connection,

@@ -13,7 +13,6 @@ import (
 // This file has what the last release spells differently. test/internal/earlier replaces it for a build with that release.
 
 func attach(now time.Duration, lane *session.Lane, g wire.Generation, user any, terms session.Terms) *session.Generation {
-	terms.Unlocked = true
 	return lane.AttachUnder(now, g, user, terms)
 }
 
