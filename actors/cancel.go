@@ -8,11 +8,11 @@ import (
 
 	"railyard/actors/internal/request"
 	"railyard/endpoint"
-	"railyard/endpoint/session"
 	"railyard/internal/base/cause"
 	"railyard/internal/protoactor"
 	"railyard/internal/protoactor/local"
 	"railyard/rma"
+	"railyard/wire"
 )
 
 // ErrCallerCanceled is the context.Cause of a handler's context if its caller has canceled the call; see [Cancelable]. It wraps
@@ -47,10 +47,6 @@ func withoutCancelable(c actor.Context) actor.Context {
 	return c
 }
 
-// canceledType is the notice that a caller has canceled the call that it names as its sender. Like all notices it needs no credit, and it
-// may overtake the request.
-const canceledType = "railyard.Canceled"
-
 // maxCallID is the length of the longest id of a call: its prefix, and 64 bits in base 32.
 const maxCallID = len(local.CallPrefix) + 13
 
@@ -72,7 +68,7 @@ func (c *call) giveUp(err error) {
 }
 
 func (p *peer) sendCancel(id request.ID) {
-	p.sendNotice(canceledType, p.sender(id.Caller, id.Name), detail{}.encode(), nil)
+	p.sendNotice(wire.NoticeCanceled, p.sender(id.Caller, id.Name), wire.Detail{}.Encode(), nil)
 }
 
 // idOf returns the ID of the call or future that a PID stands for.
@@ -91,15 +87,11 @@ func (q *requests) cancelCopy(call *actor.PID, address string) {
 	}
 }
 
-// receiveCancel handles a cancel, and reports whether the message was one. A node may cancel only its own calls.
-func (q *requests) receiveCancel(from *endpoint.Endpoint, d *session.Delivery) bool {
-	if d.Type.S != canceledType {
-		return false
-	}
-	if call := q.node.senderOfDelivery(d); isCall(call.GetId()) && len(call.Id) <= maxCallID && call.Address == from.Address() {
+// receiveCancel handles the cancel of a call, whose PID may be nil. A node may cancel only its own calls.
+func (q *requests) receiveCancel(from *endpoint.Endpoint, call *actor.PID) {
+	if isCall(call.GetId()) && len(call.Id) <= maxCallID && call.Address == from.Address() {
 		q.cancels.Cancel(q.idOf(call), ErrCallerCanceled)
 	}
-	return true
 }
 
 // followCaller returns a context that also ends when the request of sender is canceled or loses its session.

@@ -118,10 +118,10 @@ func (n *Node) deadLetter(target *actor.PID, message any, sender *actor.PID) {
 
 // returned handles a message that an endpoint, or the wait for one, has given up.
 func (n *Node) returned(to *endpoint.Endpoint, m *outbound.Accepted, err error) {
-	if m.Type.S == awaitedType && to == nil {
+	if m.Type.S == string(wire.NoticeAwaited) && to == nil {
 		n.requests.undelivered(n.senderOf(m), nil, rma.Unknown(err))
 	}
-	if stream.IsTarget(m.Target.S) || m.Target.S == noticeTarget {
+	if stream.IsTarget(m.Target.S) || m.Target.S == wire.NoticeTarget {
 		return // both ends learn that the endpoint has ended; what was refused is a dead letter here already
 	}
 	target := actor.NewPID(m.Address, m.Target.S)

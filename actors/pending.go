@@ -6,6 +6,7 @@ import (
 	"railyard/actors/internal/stream"
 	"railyard/endpoint"
 	"railyard/endpoint/flow/outbound"
+	"railyard/wire"
 )
 
 // This file tells Shutdown which messages are the application's.
@@ -14,11 +15,11 @@ import (
 func (h host) Pending(l endpoint.Letter) endpoint.Pending {
 	address, sender, _ := strings.Cut(l.Sender, "/")
 	switch {
-	case isHousekeeping(l.Type), l.Type == outbound.StreamType && !stream.IsPending(l.Payload):
+	case isHousekeeping(l.Type), l.Type == wire.StreamType && !stream.IsPending(l.Payload):
 		return endpoint.NotOwed
 	case isFuture(sender) && address == h.node.address && !h.node.requests.isOpen(sender):
 		return endpoint.NotOwed
-	case isFuture(sender), isFuture(l.Target), l.Type == outbound.StreamType, isStop(l.Type):
+	case isFuture(sender), isFuture(l.Target), l.Type == wire.StreamType, isStop(l.Type):
 		return endpoint.OwedToSession
 	}
 	return endpoint.Owed

@@ -248,29 +248,18 @@ func testRootSerializable(t *testing.T) {
 	require.Equal(t, "one", textOf(t, batch.Envelopes[0]))
 }
 
+// A peer that makes up notices harms nobody.
 func TestNotices(t *testing.T) { virtually(t, testNotices) }
 
 func testNotices(t *testing.T) {
-	r := notice{target: "t", typeName: "n", size: 1 << 40, kind: 3, reason: "why"}
-	b := r.append(nil)
-	again, err := parseNotice(b)
-	require.NoError(t, err)
-	require.Equal(t, r, again)
-	for i := range b {
-		_, err := parseNotice(b[:i])
-		require.ErrorIs(t, err, errBadNotice, "%d", i)
-	}
-	// A peer that makes them up harms nobody.
 	a, z := node(t), node(t)
 	undelivered := events[*MessageUndelivered](t, z.sys)
 	connected(t, a, z)
-	for _, payload := range [][]byte{nil, {0xff}, notice{target: "t", kind: 99, size: 1 << 63}.made()} {
-		require.NoError(t, a.Send(testContext(t), z.at(noticeTarget), payload))
+	for _, payload := range [][]byte{nil, {0xff}, wire.RefusedMessage{Target: "t", Kind: 99, Size: 1 << 63}.Encode()} {
+		require.NoError(t, a.Send(testContext(t), z.at(wire.NoticeTarget), payload))
 	}
 	u := next(t, undelivered, "the made up one")
 	require.Equal(t, a.Address(), u.Target.Address)
 	require.NotErrorIs(t, u.Cause, ErrUnknownType)
 	require.NotErrorIs(t, u.Cause, rma.ErrOutcomeUnknown)
 }
-
-func (r notice) made() []byte { return r.append(nil) }

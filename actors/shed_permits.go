@@ -4,20 +4,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/asynkron/protoactor-go/actor"
+
 	"railyard/actors/internal/request"
 	"railyard/endpoint"
-	"railyard/endpoint/session"
+	"railyard/wire"
 )
 
 // This file gets the permit that a node needs in order to refuse a request that was passed on. Package request has the rule.
-
-// The notices about a permit. Each has the request's ID in its sender, and a ticket as its number.
-const (
-	permitWantedType   = "railyard.PermitWanted"
-	permitGrantedType  = "railyard.PermitGranted"
-	permitRecalledType = "railyard.PermitRecalled"
-	permitReturnedType = "railyard.PermitReturned"
-)
 
 // permits has the requests in this node's mailboxes for which it has asked for a permit. It is safe for concurrent use.
 type permits struct {
@@ -42,7 +36,7 @@ func (p *permits) ask(f *foreignRequest) {
 		return
 	}
 	ticket := p.add(f)
-	f.peer.notify(f.id, permitWantedType, detail{number: ticket})
+	f.peer.notify(f.id, wire.NoticePermitWanted, wire.Detail{Number: ticket})
 	check := func() {
 		if !f.NeedsPermit() {
 			p.giveBack(f, ticket)
@@ -66,7 +60,7 @@ func (p *permits) add(f *foreignRequest) (ticket uint64) {
 // giveBack returns a permit, unless it has been used or returned.
 func (p *permits) giveBack(f *foreignRequest, ticket uint64) {
 	if p.remove(ticket) && !f.Refused() {
-		f.peer.notify(f.id, permitReturnedType, detail{number: ticket})
+		f.peer.notify(f.id, wire.NoticePermitReturned, wire.Detail{Number: ticket})
 	}
 }
 
@@ -109,29 +103,21 @@ func (p *permits) find(id request.ID, ticket uint64) *foreignRequest {
 	return nil
 }
 
-// receivePermit handles a notice about a permit, and reports whether the message was one.
-func (q *requests) receivePermit(from *endpoint.Endpoint, d *session.Delivery) bool {
-	kind := d.Type.S
-	if kind != permitWantedType && kind != permitGrantedType && kind != permitRecalledType && kind != permitReturnedType {
-		return false
+// grantPermit answers the peer's wish for a permit for one of this node's requests, as soon as the request allows.
+func (q *requests) grantPermit(from *endpoint.Endpoint, sender *actor.PID, ticket uint64) {
+	notice := func(kind wire.Notice) func() {
+		return func() { q.node.peer(from.Address()).notify(sender.Id, kind, wire.Detail{Number: ticket}) }
 	}
-	sender, ticket := q.node.senderOfDelivery(d), parseDetail(d.Payload).number
-	notice := func(kind string) func() {
-		return func() { q.node.peer(from.Address()).notify(sender.Id, kind, detail{number: ticket}) }
+	if r := q.own(sender); r != nil {
+		r.Want(request.Permit{Holder: from, Ticket: ticket, Recall: notice(wire.NoticePermitRecalled)}, notice(wire.NoticePermitGranted))
+	} else if q.isOwn(sender) && q.table.GivenUp.Has(sender.Id) {
+		notice(wire.NoticePermitGranted)()
 	}
-	switch r := q.own(sender); {
-	case kind == permitGrantedType:
-		q.permits.accept(request.ID{Caller: from.Address(), Name: sender.GetId()}, ticket)
-	case kind == permitRecalledType:
-		q.permits.recall(request.ID{Caller: from.Address(), Name: sender.GetId()}, ticket)
-	case r == nil:
-		if kind == permitWantedType && q.isOwn(sender) && q.table.GivenUp.Has(sender.Id) {
-			notice(permitGrantedType)()
-		}
-	case kind == permitReturnedType:
+}
+
+// takePermitBack handles a permit that the peer has returned.
+func (q *requests) takePermitBack(from *endpoint.Endpoint, sender *actor.PID, ticket uint64) {
+	if r := q.own(sender); r != nil {
 		r.TakeBack(request.Permit{Holder: from, Ticket: ticket})
-	default:
-		r.Want(request.Permit{Holder: from, Ticket: ticket, Recall: notice(permitRecalledType)}, notice(permitGrantedType))
 	}
-	return true
 }

@@ -9,6 +9,7 @@ import (
 	"railyard/actors/internal/stream"
 	"railyard/internal/base/shutdown"
 	"railyard/internal/protoactor"
+	"railyard/wire"
 )
 
 // This file lets the application use the puts that its node has confirmed before a shutdown.
@@ -53,7 +54,7 @@ func (s *stopper) actorsBusy() bool {
 		return true
 	}
 	for id, process := range protoactor.Actors(s.node.system) {
-		own := strings.HasPrefix(id, reservedPrefix) || id == supervisorID
+		own := strings.HasPrefix(id, wire.ReservedPrefix) || id == supervisorID
 		if !own && protoactor.MailboxOf(process).Unprocessed() > 0 {
 			return true
 		}

@@ -8,6 +8,7 @@ import (
 	"railyard/endpoint/flow/outbound"
 	"railyard/endpoint/session"
 	"railyard/rma"
+	"railyard/wire"
 )
 
 // Host is the layer above the endpoints, which delivers and encodes messages. Package actors implements it. Only Decode and
@@ -39,7 +40,7 @@ type Host interface {
 	JoinBudget(e *Endpoint) (window uint64)
 	LeaveBudget(e *Endpoint)
 	// Demand passes on what the peer has said about its window. roundTrip is that of the unloaded path, or 0.
-	Demand(e *Endpoint, d outbound.Demand, roundTrip time.Duration)
+	Demand(e *Endpoint, d wire.Demand, roundTrip time.Duration)
 
 	// Ready reports whether peers may connect. Once true, it stays so.
 	Ready() bool

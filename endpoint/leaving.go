@@ -6,6 +6,7 @@ import (
 
 	"railyard/endpoint/flow/outbound"
 	"railyard/endpoint/flow/presence"
+	"railyard/wire"
 )
 
 // This file exchanges the announcements of a node that shuts down (endpoint/flow/outbound/leaving.go and last_call.go).
@@ -28,13 +29,13 @@ func (e *Endpoint) giveUpDeferred() {
 	}
 }
 
-// receiveLeaving handles a message to outbound.LeavingTarget. It confirms an announcement once the host expects no more replies.
-func (e *Endpoint) receiveLeaving(payload []byte) {
+// receiveStep handles a wire.ControlLeaving. It confirms an announcement once the host expects no more replies.
+func (e *Endpoint) receiveStep(step wire.Step) {
 	announced, finishing := false, false
 	e.withOutbox(func(now time.Duration) {
-		e.outbox.HandleStart(payload)
-		finishing = e.outbox.HandleLastCall(now, payload)
-		announced = e.outbox.HandleLeaving(now, payload, e.m.cfg.Host.Serves())
+		e.outbox.HandleStart(step)
+		finishing = e.outbox.HandleLastCall(now, step)
+		announced = e.outbox.HandleLeaving(now, step, e.m.cfg.Host.Serves())
 		if e.outbox.Peer().Has(presence.Blocked) {
 			e.signals.markPeerBlocked()
 		}

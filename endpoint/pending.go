@@ -7,12 +7,10 @@ import (
 
 	"railyard/endpoint/flow/outbound"
 	"railyard/endpoint/session"
+	"railyard/wire"
 )
 
 // This file decides which messages a shutdown waits for, and which losses its result reports.
-
-// internalPrefix begins the targets of the framework's own messages.
-const internalPrefix = "railyard-$"
 
 // Letter is an encoded message. Sender is "address/id", or empty.
 type Letter struct {
@@ -34,7 +32,7 @@ const (
 
 // pending classifies a message.
 func (m *Manager) pending(l Letter) Pending {
-	if l.Type == MarkType || strings.HasPrefix(l.Target, internalPrefix) && l.Type != outbound.StreamType {
+	if l.Type == wire.MarkType || strings.HasPrefix(l.Target, wire.ReservedPrefix) && l.Type != wire.StreamType {
 		return NotOwed
 	}
 	return m.cfg.Host.Pending(l)

@@ -6,6 +6,7 @@ import (
 	"go.uber.org/zap"
 
 	"railyard/endpoint/flow/outbound"
+	"railyard/wire"
 )
 
 // AcceptedBy returns the endpoint, and so the epoch, that first accepted the receipt's message, or nil if none has yet. The result is
@@ -15,7 +16,7 @@ func AcceptedBy(r *outbound.Receipt) *Endpoint { return endpointOf(r.Outbox()) }
 // giveBack reports a message that is not known to have arrived. from is nil if it did not get beyond the lobby. A panic in the host
 // affects only that message.
 func (m *Manager) giveBack(from *Endpoint, o *outbound.Accepted, cause error) {
-	if o.System && o.Type.S == MarkType { // the host did not send it
+	if o.System && o.Type.S == wire.MarkType { // the host did not send it
 		return
 	}
 	if !errors.Is(cause, ErrOwnAddress) { // the host delivers such a message locally

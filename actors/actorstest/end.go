@@ -13,11 +13,12 @@ import (
 	"railyard/actors/internal/nodeapi"
 	"railyard/internal/protoactor"
 	"railyard/internal/protoactor/local"
+	"railyard/wire"
 )
 
 // runsNetwork reports whether the id is that of one of the actors behind a node's NICs, endpoints and rails. Shutdown needs them.
 func runsNetwork(id string) bool {
-	return strings.HasPrefix(id, "railyard-$") || strings.HasPrefix(id, "railyard-devices-$")
+	return strings.HasPrefix(id, wire.ReservedPrefix) || strings.HasPrefix(id, "railyard-devices-$")
 }
 
 // stop shuts the node down, stops its actors, and then unmaps its memory. It waits for that until limit.

@@ -4,17 +4,6 @@ import "time"
 
 // This file has the owner's side of decode acks (docs/internals/protocol.md, rule 12).
 
-// The targets of system messages that the session's owner handles.
-const (
-	// DecodeAckTarget gets the peer's decode acks. The owner passes their payload to Session.HandleDecodeAck.
-	DecodeAckTarget = "railyard-$receipt"
-	// CatchUpTarget gets a delivery from the session itself. Its reader must wait until Session.DecodeQueuesBehind reports false.
-	CatchUpTarget = "railyard-$catch-up"
-)
-
-// DecodeAckFlag is the bit in the flags of a placeholder record that asks for a decode ack.
-const DecodeAckFlag = 4
-
 // DecodeQueueOwner is an owner that takes part in decode acks. The session calls it from inside its own methods, so it must not block, or
 // call the session.
 type DecodeQueueOwner interface {

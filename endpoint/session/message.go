@@ -123,3 +123,8 @@ func clone(b []byte) []byte {
 	}
 	return append([]byte(nil), b...)
 }
+
+// SendControl sends a control message to the peer's endpoint.
+func (s *Session) SendControl(now time.Duration, c wire.Control, payload []byte) error {
+	return s.Send(now, &Message{Target: s.Intern(string(c)), Type: s.Intern(c.Type()), System: true, Payload: payload})
+}

@@ -16,7 +16,7 @@ var decodeAckMutants = []mutant{
 	decodeAckMutant("late-placeholder-unanswered", "last-calls", "a message that arrives after the last call is waited for in vain",
 		"batch_reader.go", "s.decodeQueues.declineIfLate(a)", "if !«on» { «old» }"),
 	decodeAckMutant("behind-flood", "flooded-line", "a decode ack waits behind its node's own messages", "channel.go",
-		"m.system && m.target.S == DecodeAckTarget", "«old» && !«on»"),
+		"m.system && m.target.S == string(wire.ControlDecodeAck)", "«old» && !«on»"),
 	decodeAckMutant("still-in-mid-decode", "receipts", "the next session can begin while a decode queue of the last one delivers", "epoch.go",
 		"s.decodeQueues.running > 0", "«old» && !«on»"),
 	decodeAckMutant("passed-by-notification", "notified-receipts", "a notification passes its actor's earlier message", "operations.go",

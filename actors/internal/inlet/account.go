@@ -5,8 +5,8 @@ import (
 
 	"railyard/endpoint"
 	"railyard/endpoint/flow/inbound"
-	"railyard/endpoint/flow/outbound"
 	"railyard/endpoint/session"
+	"railyard/wire"
 )
 
 // inflow counts what one peer has sent in one session and local actors have not processed.
@@ -128,8 +128,8 @@ func (r refunds) pay() {
 			}
 		case l == nil:
 		case c.stall:
-			target, _ := outbound.ParseQuery(c.mark)
-			l.peer.Notify(outbound.Notice{Kind: outbound.Stall, Actor: string(target)})
+			target, _ := wire.ParseQuery(c.mark)
+			l.peer.Notify(wire.WindowChange{Kind: wire.WindowStall, Actor: string(target)})
 		default:
 			in.marks.Add(-1)
 			l.peer.ReturnMark(c.mark)

@@ -8,7 +8,7 @@ import (
 
 	"railyard/endpoint"
 	"railyard/endpoint/flow/inbound"
-	"railyard/endpoint/flow/outbound"
+	"railyard/wire"
 )
 
 // replanEvery is how often the budget is planned while a peer waits for memory, if nothing else happens.
@@ -65,7 +65,7 @@ func (t *Table) Join(e *endpoint.Endpoint) (window uint64) {
 func (t *Table) Up(e *endpoint.Endpoint) { t.update(e, func(*inbound.Budget, *inbound.Peer) {}) }
 
 // Demand records what a peer has asked for.
-func (t *Table) Demand(e *endpoint.Endpoint, d outbound.Demand, roundTrip time.Duration) {
+func (t *Table) Demand(e *endpoint.Endpoint, d wire.Demand, roundTrip time.Duration) {
 	t.update(e, func(b *inbound.Budget, p *inbound.Peer) {
 		p.RoundTrip = roundTrip
 		b.Demand(p, d)
@@ -167,7 +167,7 @@ func (t *Table) plan() {
 	took := time.Since(began)
 	g.restEnd = began.Add(min(planRest*took, time.Duration(peers)*maxPeerRest))
 	for i, o := range orders {
-		links[i].peer.Notify(o.Notice)
+		links[i].peer.Notify(o.WindowChange)
 	}
 	for _, id := range paused {
 		if !slices.Contains(before, id) && t.node.LocalID(id) == id { // the others are second names

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"railyard/endpoint/flow/outbound"
 	"railyard/endpoint/session"
 	"railyard/internal/protoactor"
+	"railyard/wire"
 )
 
 // Inlet tracks the credit that the messages of all peers to one local process hold, until it has processed them.
@@ -124,7 +124,7 @@ func (l *Inlet) weigh() (id string, memory uint64, heavy bool) {
 // takeMark puts a credit mark behind the messages so far. Called with the lock held.
 func (l *Inlet) takeMark(a *account, mark []byte) {
 	c := charge{account: a, mark: mark}
-	if _, query := outbound.ParseQuery(mark); query {
+	if _, query := wire.ParseQuery(mark); query {
 		l.takeQuery(c)
 	} else {
 		l.recent.push(&c)

@@ -6,6 +6,7 @@ import (
 
 	"railyard/endpoint/flow/outbound"
 	"railyard/internal/protoactor"
+	"railyard/wire"
 )
 
 // queryPause is how long queries are held at least. Each waiting sender asks again at once, so this bounds their rate.
@@ -78,6 +79,6 @@ func (t *Table) reportBlocked() {
 		return
 	}
 	for _, l := range asking {
-		l.peer.Notify(outbound.Notice{Kind: outbound.Blocked})
+		l.peer.Notify(wire.WindowChange{Kind: wire.WindowBlocked})
 	}
 }

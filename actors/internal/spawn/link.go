@@ -9,10 +9,8 @@ import (
 
 	"railyard/endpoint"
 	"railyard/internal/protoactor"
+	"railyard/wire"
 )
-
-// LinkedPrefix before the kind of a spawn request asks the activator to stop the actor when the request's session ends.
-const LinkedPrefix = "railyard-$linked:"
 
 // Adopt makes a child of an actor that was spawned with a link, and returns the PID under which its parent knows it. Call it in the
 // parent's goroutine.
@@ -69,10 +67,10 @@ func (r linkedRouter) SendSystemMessage(pid *actor.PID, message any) {
 // Unwrap lets protoactor.Resolve find the router.
 func (r linkedRouter) Unwrap() actor.Process { return r.Process }
 
-// takeLink removes LinkedPrefix from a peer's request, and reports whether it was there.
+// takeLink removes wire.SpawnLinked from a peer's request, and reports whether it was there.
 func takeLink(request *remote.ActorPidRequest) bool {
-	kind, linked := strings.CutPrefix(request.GetKind(), LinkedPrefix)
-	if linked = linked && kind != CancelKind; linked {
+	kind, linked := strings.CutPrefix(request.GetKind(), wire.SpawnLinked)
+	if linked = linked && kind != wire.SpawnCancel; linked {
 		request.Kind = kind
 	}
 	return linked

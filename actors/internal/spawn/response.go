@@ -26,7 +26,7 @@ const (
 	statusNotAllowed = int32(remote.ResponseStatusCodeMAX) + 100 + iota
 	statusTooMany
 	statusFailed
-	statusCanceled // answers a request for CancelKind
+	statusCanceled // answers a request for wire.SpawnCancel
 )
 
 // The status statusTooMany has several reasons. A header of the response says which.

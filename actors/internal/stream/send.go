@@ -6,6 +6,7 @@ import (
 
 	"railyard/endpoint"
 	"railyard/endpoint/flow/outbound"
+	"railyard/wire"
 )
 
 // Frames travel as system messages. They need none of the session's credit, since each stream has a window of its own.
@@ -47,7 +48,7 @@ func (s *stream) tell(f *frame) { _ = s.send(f) }
 
 // sendTo sends a small frame to a listener, or to a stream that has no open end here.
 func sendTo(e *endpoint.Endpoint, target string, f *frame) error {
-	_, err := endpoint.PeerOf(e).Send(&outbound.Message{Target: outbound.NewNameOnce(target), Type: outbound.NewName(streamType), System: true,
+	_, err := endpoint.PeerOf(e).Send(&outbound.Message{Target: outbound.NewNameOnce(target), Type: outbound.NewName(wire.StreamType), System: true,
 		Payload: f.append(make([]byte, 0, maxFrameHead))})
 	return err
 }

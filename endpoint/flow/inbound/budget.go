@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"railyard/endpoint/flow/outbound"
+	"railyard/wire"
 )
 
 // period is how long a peer may take to use or return credit that others need, and the time over which its traffic is measured.
@@ -27,7 +27,7 @@ type Budget struct {
 	peers   []*Peer // in order of arrival
 	served  uint64  // what each claimant would have been granted so far, had all been served side by side
 	streams streams
-	pauses  []outbound.Notice // the Pause that was last sent for each paused actor
+	pauses  []wire.WindowChange // the Pause that was last sent for each paused actor
 
 	backlogs uint64        // what the heavy actors held at the last Plan
 	movingAt time.Duration // when Moving may be sent again
@@ -59,7 +59,7 @@ func (b *Budget) Leave(p *Peer) {
 }
 
 // Demand records a peer's latest Demand.
-func (b *Budget) Demand(p *Peer, d outbound.Demand) {
+func (b *Budget) Demand(p *Peer, d wire.Demand) {
 	if p.state != opening && p.state != open || d.Resizes != p.resizes { // it has crossed a Resize, whose confirmation follows
 		return
 	}
@@ -85,7 +85,7 @@ type Usage struct {
 // Order is a notice to send to a peer.
 type Order struct {
 	To *Peer
-	outbound.Notice
+	wire.WindowChange
 }
 
 // Plan decides which windows change and which actors pause or resume. The owner must send the orders in sequence, and before those of
@@ -97,9 +97,9 @@ func (b *Budget) Plan(now time.Duration, u Usage) []Order {
 	orders = b.reportMoving(b.inform(orders), u.Actors)
 	for _, p := range b.peers {
 		if p.resized {
-			p.resized, p.claim, p.demand = false, 0, outbound.Demand{Resizes: p.demand.Resizes}
+			p.resized, p.claim, p.demand = false, 0, wire.Demand{Resizes: p.demand.Resizes}
 			p.resizes++
-			orders = append(orders, Order{p, outbound.Notice{Kind: outbound.Resize, Size: p.size}})
+			orders = append(orders, Order{p, wire.WindowChange{Kind: wire.WindowResize, Size: p.size}})
 		}
 	}
 	return orders
@@ -118,7 +118,7 @@ func (b *Budget) reportMoving(orders []Order, actors []Holder) []Order {
 	b.movingAt = b.now + period
 	for _, p := range b.peers {
 		if p.state == open && p.claim != 0 && !p.resized {
-			orders = append(orders, Order{p, outbound.Notice{Kind: outbound.Moving}})
+			orders = append(orders, Order{p, wire.WindowChange{Kind: wire.WindowMoving}})
 		}
 	}
 	return orders
@@ -157,7 +157,7 @@ func (b *Budget) greet() (orders []Order) {
 		}
 		p.state = open
 		for _, name := range b.cfg.Control {
-			orders = append(orders, Order{p, outbound.Notice{Kind: outbound.Control, Actor: name}})
+			orders = append(orders, Order{p, wire.WindowChange{Kind: wire.WindowControl, Actor: name}})
 		}
 		if p.provisional || p.size == 0 { // without a window it sends nothing, not even control messages, before its first Resize
 			b.resize(p, b.firstWindow())

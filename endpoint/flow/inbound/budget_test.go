@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"railyard/endpoint/flow/outbound"
+	"railyard/wire"
 )
 
 const mib = 1 << 20
@@ -19,13 +19,13 @@ type node struct {
 	clock  time.Duration
 	absent map[*Peer]bool
 	// wants holds what each peer asks for. A claim is repeated until the window has room for it, and the message then arrives.
-	wants  map[*Peer]outbound.Demand
+	wants  map[*Peer]wire.Demand
 	pauses map[string]uint64 // the allowance at each paused actor
 }
 
 func newNode(limit uint64, peers int) *node {
 	n := &node{Budget: NewBudget(Config{Limit: limit, Window: 80 * mib}), clock: time.Hour,
-		absent: make(map[*Peer]bool), wants: make(map[*Peer]outbound.Demand), pauses: make(map[string]uint64)}
+		absent: make(map[*Peer]bool), wants: make(map[*Peer]wire.Demand), pauses: make(map[string]uint64)}
 	for range peers {
 		p := n.Join()
 		p.Open()
@@ -43,15 +43,15 @@ func (n *node) settle() {
 		}
 		for _, o := range orders {
 			switch p := o.To; {
-			case o.Kind == outbound.Pause:
+			case o.Kind == wire.WindowPause:
 				n.pauses[o.Actor] = o.Size
-			case o.Kind == outbound.Resume:
+			case o.Kind == wire.WindowResume:
 				delete(n.pauses, o.Actor)
-			case o.Kind == outbound.Resize && !n.absent[p]:
+			case o.Kind == wire.WindowResize && !n.absent[p]:
 				d := n.wants[p]
 				if d.Oldest > 0 && p.Held+d.Oldest <= o.Size {
 					hold(p, d.Oldest)
-					d = outbound.Demand{}
+					d = wire.Demand{}
 				}
 				n.ask(p, d)
 			}
@@ -64,7 +64,7 @@ func (n *node) wait(d time.Duration) {
 	n.settle()
 }
 
-func (n *node) ask(p *Peer, d outbound.Demand) {
+func (n *node) ask(p *Peer, d wire.Demand) {
 	d.Resizes = p.resizes
 	n.wants[p] = d
 	n.Demand(p, d)
@@ -81,7 +81,7 @@ func (n *node) send(p *Peer, cost uint64) bool {
 		hold(p, cost)
 		return true
 	}
-	n.ask(p, outbound.Demand{Oldest: cost, Least: cost, More: true})
+	n.ask(p, wire.Demand{Oldest: cost, Least: cost, More: true})
 	n.settle()
 	return p.Held > before
 }
@@ -89,7 +89,7 @@ func (n *node) send(p *Peer, cost uint64) bool {
 // stream has a peer say that its window is too small for a fast actor, and returns the window that it gets.
 func (n *node) stream(p *Peer) uint64 {
 	p.Arrived += p.Size() / 2
-	n.ask(p, outbound.Demand{More: true})
+	n.ask(p, wire.Demand{More: true})
 	n.settle()
 	return p.Size()
 }
@@ -165,7 +165,7 @@ func TestPeersOnSlowLinksLeaveADistantOneItsWindow(t *testing.T) {
 	for range 20 {
 		for _, p := range n.peers[1:] {
 			p.Arrived += 2 * mib // whatever its window
-			n.ask(p, outbound.Demand{More: true})
+			n.ask(p, wire.Demand{More: true})
 		}
 		n.stream(distant)
 		n.wait(distant.RoundTrip)
@@ -219,7 +219,7 @@ func TestASilentClaimantWaitsUntilItIsHeard(t *testing.T) {
 	n := newNode(512*mib, 1)
 	p := n.peers[0]
 	p.Silent = true
-	n.ask(p, outbound.Demand{Oldest: 64 * mib, Least: 64 * mib})
+	n.ask(p, wire.Demand{Oldest: 64 * mib, Least: 64 * mib})
 	n.settle()
 	require.Zero(t, p.Held)
 	require.True(t, n.Reclaiming())
@@ -295,10 +295,10 @@ func TestAPeerHearsOfAPauseOnlyOnceItsWindowMatters(t *testing.T) {
 	n.settle()
 	require.Equal(t, []string{"a"}, n.Paused())
 	require.Empty(t, n.pauses)
-	n.ask(n.peers[0], outbound.Demand{More: true})
+	n.ask(n.peers[0], wire.Demand{More: true})
 	orders := n.Plan(n.clock, n.usage)
 	require.Len(t, orders, 2)
-	require.Equal(t, []outbound.NoticeKind{outbound.Pause, outbound.Resize}, []outbound.NoticeKind{orders[0].Kind, orders[1].Kind})
+	require.Equal(t, []wire.WindowKind{wire.WindowPause, wire.WindowResize}, []wire.WindowKind{orders[0].Kind, orders[1].Kind})
 }
 
 func TestAPeerThatJoinsDuringAPauseStartsWithTheAllowance(t *testing.T) {
@@ -317,12 +317,12 @@ func TestAPeerThatJoinsDuringAPauseStartsWithTheAllowance(t *testing.T) {
 func TestFirstWindowsShrinkLast(t *testing.T) {
 	n := newNode(32*mib, 12)
 	first, large := n.peers[3].Size(), n.stream(n.peers[4])
-	n.ask(n.peers[4], outbound.Demand{})
+	n.ask(n.peers[4], wire.Demand{})
 	for _, p := range n.peers[5:] {
 		n.wait(2 * time.Second)
 		n.wait(2 * time.Second)
 		n.stream(p)
-		n.ask(p, outbound.Demand{})
+		n.ask(p, wire.Demand{})
 	}
 	require.Less(t, n.peers[4].Size(), large/2)
 	require.Equal(t, first, n.peers[3].Size())

@@ -1,6 +1,9 @@
 package inbound
 
-import "railyard/endpoint/flow/outbound"
+import (
+	"railyard/endpoint/flow/outbound"
+	"railyard/wire"
+)
 
 // Holder is an actor, and the memory that it holds.
 type Holder struct {
@@ -34,25 +37,25 @@ func (b *Budget) pause(orders []Order, actors []Holder) []Order {
 		return orders
 	}
 	threshold := max(b.spare()/3, b.HeavyFrom())
-	was, is := make(map[string]outbound.Notice, len(b.pauses)), make(map[string]bool)
+	was, is := make(map[string]wire.WindowChange, len(b.pauses)), make(map[string]bool)
 	for _, pause := range b.pauses {
 		was[pause.Actor] = pause
 	}
-	var pauses []outbound.Notice
+	var pauses []wire.WindowChange
 	for _, a := range actors {
 		pause, paused := was[a.Name]
 		if is[a.Name] || a.Bytes <= threshold && (!paused || a.Bytes <= threshold/8*7) {
 			continue
 		}
 		if allowance := b.allowance(a); !paused || 2*allowance < pause.Size || allowance/2 > pause.Size {
-			pause = outbound.Notice{Kind: outbound.Pause, Actor: a.Name, Size: allowance}
+			pause = wire.WindowChange{Kind: wire.WindowPause, Actor: a.Name, Size: allowance}
 			orders = b.broadcast(orders, pause)
 		}
 		is[a.Name], pauses = true, append(pauses, pause)
 	}
 	for _, pause := range b.pauses {
 		if !is[pause.Actor] {
-			orders = b.broadcast(orders, outbound.Notice{Kind: outbound.Resume, Actor: pause.Actor})
+			orders = b.broadcast(orders, wire.WindowChange{Kind: wire.WindowResume, Actor: pause.Actor})
 		}
 	}
 	b.pauses = pauses
@@ -96,7 +99,7 @@ func (b *Budget) inform(orders []Order) []Order {
 	return orders
 }
 
-func (b *Budget) broadcast(orders []Order, n outbound.Notice) []Order {
+func (b *Budget) broadcast(orders []Order, n wire.WindowChange) []Order {
 	for _, p := range b.peers {
 		if p.informed {
 			orders = append(orders, Order{p, n})

@@ -3,7 +3,7 @@ package inbound
 import (
 	"time"
 
-	"railyard/endpoint/flow/outbound"
+	"railyard/wire"
 )
 
 // peerState is how far a session has come.
@@ -38,7 +38,7 @@ type Peer struct {
 	resizes  uint64
 	resized  bool // size has changed in the current Plan
 	informed bool // it knows the current pauses, and is sent every change
-	demand   outbound.Demand
+	demand   wire.Demand
 	claim    uint64 // the value of Budget.served at which its claim is due; 0: it has none
 
 	// growth is what decoding has added to each byte of its latest messages, up to sampled.

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/rma"
+	"railyard/wire"
 )
 
 // newBudgetedOutbox returns an outbox whose peer has granted that much of its window.
@@ -20,7 +21,7 @@ func newBudgetedOutbox(t *testing.T, budget *Budget, size uint64) *testOutbox {
 	return o
 }
 
-func (o *testOutbox) notice(n Notice) { o.HandleNotice(o.now, n.encode()) }
+func (o *testOutbox) notice(n wire.WindowChange) { o.HandleNotice(o.now, n.Encode()) }
 
 func blocking(m *Message) *Message {
 	m.Wait = Blocking
@@ -33,7 +34,7 @@ func TestASendThatCannotWaitIsTakenAsInAFixedWindow(t *testing.T) {
 		o := newBudgetedOutbox(t, budget, size)
 		require.Equal(t, []int{32, 16, 8}, []int{o.fill("a"), o.fill("b"), o.fill("c")}, "size %d", size)
 		require.LessOrEqual(t, o.inUse(), size)
-		o.notice(Notice{Kind: Resize, Size: window})
+		o.notice(wire.WindowChange{Kind: wire.WindowResize, Size: window})
 		o.processed("c", o.InFlight(NewName("c")))
 		o.processed("b", o.InFlight(NewName("b")))
 		o.processed("a", o.InFlight(NewName("a")))
@@ -65,17 +66,17 @@ func TestASenderThatCanWaitLeavesOneMessageForTheWindowToGrow(t *testing.T) {
 	m.Wait = Plain
 	require.NoError(t, o.send(m))
 	require.ErrorIs(t, o.send(m), rma.ErrWindowFull)
-	o.notice(Notice{Kind: Pause, Actor: "b"})
-	o.notice(Notice{Kind: Resize, Size: window})
+	o.notice(wire.WindowChange{Kind: wire.WindowPause, Actor: "b"})
+	o.notice(wire.WindowChange{Kind: wire.WindowResize, Size: window})
 	m.Target = NewName("b")
 	require.ErrorIs(t, o.send(m), errPaused)
 }
 
 func TestNothingIsParkedForAStuckActor(t *testing.T) {
 	o := newBudgetedOutbox(t, NewBudget(0, 8*window), window)
-	o.notice(Notice{Kind: Pause, Actor: "a"})
+	o.notice(wire.WindowChange{Kind: wire.WindowPause, Actor: "a"})
 	require.NoError(t, o.send(message("a", part)))
-	o.notice(Notice{Kind: Stall, Actor: "a"})
+	o.notice(wire.WindowChange{Kind: wire.WindowStall, Actor: "a"})
 	o.now += StuckAfter
 	require.ErrorIs(t, o.send(message("a", part)), rma.ErrWindowFull)
 	o.processed("a", 0)
@@ -87,9 +88,9 @@ func TestNothingIsParkedForAStuckActor(t *testing.T) {
 
 func TestAWaitCycleMayParkForAStuckActor(t *testing.T) {
 	o := newBudgetedOutbox(t, NewBudget(0, 8*window), window)
-	o.notice(Notice{Kind: Pause, Actor: "a"})
+	o.notice(wire.WindowChange{Kind: wire.WindowPause, Actor: "a"})
 	w := o.wait(message("a", part), true)
-	o.notice(Notice{Kind: Stall, Actor: "a"})
+	o.notice(wire.WindowChange{Kind: wire.WindowStall, Actor: "a"})
 	o.now += StuckAfter
 	o.releaseInCycle(w)
 	require.Equal(t, succeeded, w.results)
@@ -110,32 +111,32 @@ func TestAnExpeditedMessagePassesAPauseThatHasAnAllowance(t *testing.T) {
 		"shutdown": func(o *testOutbox) { o.Drain(o.now) },
 	} {
 		o := newBudgetedOutbox(t, NewBudget(0, 8*window), window)
-		o.notice(Notice{Kind: Pause, Actor: "a"})
+		o.notice(wire.WindowChange{Kind: wire.WindowPause, Actor: "a"})
 		require.NoError(t, o.send(message("a", part)))
 		expedite(o)
 		require.True(t, o.Waiting(), name)
-		o.notice(Notice{Kind: Pause, Actor: "a", Size: 1})
+		o.notice(wire.WindowChange{Kind: wire.WindowPause, Actor: "a", Size: 1})
 		require.False(t, o.Waiting(), name)
 	}
 }
 
 func TestAPauseSparesASenderWithinItsAllowance(t *testing.T) {
 	o := newBudgetedOutbox(t, NewBudget(0, 8*window), window)
-	o.notice(Notice{Kind: Pause, Actor: "a", Size: 2 * part})
+	o.notice(wire.WindowChange{Kind: wire.WindowPause, Actor: "a", Size: 2 * part})
 	require.NoError(t, o.send(blocking(message("a", part))))
 	require.NoError(t, o.send(blocking(message("a", part))))
 	require.ErrorIs(t, o.send(blocking(message("a", part))), errPaused)
-	o.notice(Notice{Kind: Pause, Actor: "a", Size: 3 * part})
+	o.notice(wire.WindowChange{Kind: wire.WindowPause, Actor: "a", Size: 3 * part})
 	require.NoError(t, o.send(blocking(message("a", part))))
 }
 
 func TestAMessageThatHasWaitedThroughAPauseIsSparedByTheNext(t *testing.T) {
 	o := newBudgetedOutbox(t, NewBudget(0, 8*window), 0)
-	o.notice(Notice{Kind: Pause, Actor: "a"})
+	o.notice(wire.WindowChange{Kind: wire.WindowPause, Actor: "a"})
 	first, second := o.wait(blocking(message("a", part)), false), o.wait(blocking(message("a", part)), false)
-	o.notice(Notice{Kind: Resume, Actor: "a"})
-	o.notice(Notice{Kind: Pause, Actor: "a"})
-	o.notice(Notice{Kind: Resize, Size: window})
+	o.notice(wire.WindowChange{Kind: wire.WindowResume, Actor: "a"})
+	o.notice(wire.WindowChange{Kind: wire.WindowPause, Actor: "a"})
+	o.notice(wire.WindowChange{Kind: wire.WindowResize, Size: window})
 	require.Equal(t, succeeded, first.results)
 	require.Empty(t, second.results)
 }

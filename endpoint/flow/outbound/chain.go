@@ -2,6 +2,8 @@ package outbound
 
 import (
 	"time"
+
+	"railyard/wire"
 )
 
 // This file tells a wait cycle from a slow actor.
@@ -50,7 +52,7 @@ func (o *Outbox) checksForCycle(now time.Duration, w *Waiter) bool {
 func (o *Outbox) inquire(now time.Duration) {
 	if c := &o.chain; !c.asking && now-c.askedAt >= reviewEvery/2 {
 		c.asking, c.askedAt = true, now
-		o.sendSystem(now, NoticeTarget, Notice{Kind: Inquiry}.encode())
+		o.sendControl(now, wire.ControlWindow, wire.WindowChange{Kind: wire.WindowInquiry}.Encode())
 	}
 }
 
@@ -76,7 +78,7 @@ func (o *Outbox) AnswerInquiry(now time.Duration, longest uint64) {
 			longest = MaxChain
 		}
 	}
-	o.Notify(now, Notice{Kind: ChainLength, Size: longest})
+	o.Notify(now, wire.WindowChange{Kind: wire.WindowChainLength, Size: longest})
 }
 
 func (o *Outbox) chainAnswered(now time.Duration, length uint64) {

@@ -1,21 +1,10 @@
 package outbound
 
 import (
-	"bytes"
-	"encoding/binary"
 	"time"
 
 	"railyard/endpoint/session"
-)
-
-// MarkType is the type of a credit mark: a system message to an actor, whose node passes it to [Outbox.ReturnMark] once the actor has
-// processed all earlier messages.
-const MarkType = "railyard.Mark"
-
-// Returned marks are called reports. They travel as system messages to ReportTarget, a name that no actor can have.
-const (
-	ReportTarget = "railyard-$told"
-	reportType   = "railyard.Told"
+	"railyard/wire"
 )
 
 // minShareDivisor sets a target's minimum share: it may always have 1/128 of the window in flight.
@@ -128,9 +117,6 @@ func (c *credit) noteProgress(now time.Duration, target string) {
 	}
 }
 
-// ParseQuery reports whether the payload of a credit mark is a query, and returns its target.
-func ParseQuery(mark []byte) (target []byte, ok bool) { return bytes.CutPrefix(mark, []byte{0, 0}) }
-
 func (c *credit) addMarked(target string, n uint64) {
 	if c.marked == nil {
 		c.marked = make(map[string]uint64)
@@ -181,25 +167,16 @@ func (c *credit) borrow(now time.Duration, s *session.Session, target string, co
 	sendMark(now, s, session.Inline(target), cost, cost)
 }
 
-// sendMark sends a mark for size bytes, of which notified were notifications. The payload is those two varints and the target's name.
+// sendMark sends a mark for size bytes, of which notified were notifications.
 func sendMark(now time.Duration, s *session.Session, target *session.Name, size, notified uint64) {
-	payload := append(binary.AppendUvarint(binary.AppendUvarint(nil, size), notified), target.S...)
+	payload := wire.CreditMark{Size: size, Notified: notified, Target: target.S}.Encode()
 	// This fails only if the session is ending, and then no sender waits for the mark.
-	_ = s.Send(now, &session.Message{Target: target, Type: s.Intern(MarkType), System: true, Payload: payload})
+	_ = s.Send(now, &session.Message{Target: target, Type: s.Intern(wire.MarkType), System: true, Payload: payload})
 }
 
-// apply takes a report and returns its target. ok is false if it is malformed. A claim of more than was sent counts as everything.
-func (c *credit) apply(report []byte) (target string, ok bool) {
-	size, n := binary.Uvarint(report)
-	if n <= 0 {
-		return "", false
-	}
-	report = report[n:]
-	notified, n := binary.Uvarint(report)
-	if n <= 0 {
-		return "", false
-	}
-	target = string(report[n:])
+// apply takes a report, which is a returned mark. A claim of more than was sent counts as everything.
+func (c *credit) apply(report wire.CreditMark) {
+	target, size, notified := report.Target, report.Size, report.Notified
 	if size == 0 {
 		delete(c.queries, target)
 	}
@@ -215,20 +192,16 @@ func (c *credit) apply(report []byte) (target string, ok bool) {
 	} else {
 		delete(c.marked, target)
 	}
-	return target, true
 }
 
-// HandleReport takes the payload of a message to ReportTarget, and sends what the returned credit allows.
+// HandleReport takes the payload of a wire.ControlReport, and sends what the returned credit allows.
 func (o *Outbox) HandleReport(now time.Duration, payload []byte) {
-	if o.stopped.Load() {
+	report, ok := wire.ParseCreditMark(payload)
+	if !ok || o.stopped.Load() {
 		return
 	}
-	notified := o.credit.notified
-	target, ok := o.credit.apply(payload)
-	if !ok {
-		return
-	}
-	processed, _ := binary.Uvarint(payload)
+	notified, target, processed := o.credit.notified, report.Target, report.Size
+	o.credit.apply(report)
 	o.window.earn(target, processed)
 	o.noteReport(now, target, processed)
 	// A report frees only its target's share. With thousands of queues, a scan of all for each report would take quadratic time.
@@ -248,7 +221,6 @@ func (o *Outbox) InFlight(target Name) uint64 {
 // ReturnMark sends the payload of one of the peer's credit marks back.
 func (o *Outbox) ReturnMark(now time.Duration, payload []byte) {
 	if !o.stopped.Load() {
-		// As in sendMark, a failure leaves no sender waiting.
-		_ = o.s.Send(now, &session.Message{Target: o.s.Intern(ReportTarget), Type: o.s.Intern(reportType), System: true, Payload: payload})
+		o.sendControl(now, wire.ControlReport, payload)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/rma"
+	"railyard/wire"
 )
 
 // outcome is what becomes of a message that finds no credit.
@@ -47,10 +48,10 @@ func (o *testOutbox) outcomeOf(m *Message) outcome {
 
 // stall has the peer pause the target, and report that it processes nothing.
 func (o *testOutbox) stall(target string) {
-	o.notice(Notice{Kind: Pause, Actor: target})
+	o.notice(wire.WindowChange{Kind: wire.WindowPause, Actor: target})
 	require.ErrorIs(o.t, o.send(blocking(message(target, part))), errPaused)
 	o.now += StallReport
-	o.notice(Notice{Kind: Stall, Actor: target})
+	o.notice(wire.WindowChange{Kind: wire.WindowStall, Actor: target})
 }
 
 func TestWhatEachSenderDoesWithoutCredit(t *testing.T) {
@@ -62,7 +63,7 @@ func TestWhatEachSenderDoesWithoutCredit(t *testing.T) {
 	}{
 		{"the window has yet to grow", func(o *testOutbox) { o.s.SetPeerWindowSize(0) },
 			[]outcome{kept, kept, kept, waits, kept}},
-		{"the actor is paused", func(o *testOutbox) { o.notice(Notice{Kind: Pause, Actor: "a"}) },
+		{"the actor is paused", func(o *testOutbox) { o.notice(wire.WindowChange{Kind: wire.WindowPause, Actor: "a"}) },
 			[]outcome{kept, kept, keptAtDeadline, waits, kept}},
 		{"the actor has its share", func(o *testOutbox) { o.fill("a") },
 			[]outcome{refused, kept, waits, waits, refused}},

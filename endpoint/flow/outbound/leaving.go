@@ -6,19 +6,11 @@ import (
 	"railyard/endpoint/flow/presence"
 	"railyard/internal/base/cause"
 	"railyard/rma"
+	"railyard/wire"
 )
 
 // A node that is about to end a session announces that. Its peer then sends no new requests, and confirms once its
-// open ones have ended. Only the caller knows that: a request may still be in flight, or may have timed out long ago. Both messages go to
-// LeavingTarget.
-const (
-	LeavingTarget = "railyard-$leaving"
-
-	announcement = "\x01"
-	confirmation = "\x02"
-	// blockage says that the drain is waiting for another node, which may in turn be waiting for the next process.
-	blockage = "\x03"
-)
+// open ones have ended. Only the caller knows that: a request may still be in flight, or may have timed out long ago.
 
 // ErrPeerLeaving is the error of a message that was not sent, because its peer has announced the end of the session. The lobby holds such a
 // message for the peer's next process, unless it is a request whose sender is Blocking, and so can wait for that itself.
@@ -40,7 +32,7 @@ func (o *Outbox) Peer() *presence.Session { return &o.peer }
 // AnnounceBlockage follows AnnounceLeaving if the drain has stalled while some peer has a request of this node.
 func (o *Outbox) AnnounceBlockage(now time.Duration) {
 	if o.leaving.announced && !o.stopped.Load() {
-		o.sendSystem(now, LeavingTarget, []byte(blockage))
+		o.sendControl(now, wire.ControlLeaving, wire.StepBlocked.Encode())
 	}
 }
 
@@ -69,7 +61,7 @@ func (o *Outbox) AnnounceLeaving(now time.Duration) (outstanding bool) {
 	if l := &o.leaving; !l.announced {
 		idle := !o.s.Open()
 		l.announced = true
-		o.sendSystem(now, LeavingTarget, []byte(announcement))
+		o.sendControl(now, wire.ControlLeaving, wire.StepAnnounced.Encode())
 		if idle {
 			l.idleAt = o.s.Sent()
 		}
@@ -86,16 +78,16 @@ func (o *Outbox) OnlyAnnounced() bool {
 	return l.idleAt != 0 && l.idleAt == o.s.Sent() && !l.confirmed && o.s.Operations() == 0
 }
 
-// HandleLeaving takes the payload of a message to LeavingTarget. If it returns true, the caller owes a call of ConfirmLeaving. From then on
+// HandleLeaving takes a step of the peer. If it returns true, the caller owes a call of ConfirmLeaving. From then on
 // no request is accepted, so every open one has its receipt signed. A node that serves no requests is not calling back, and ignores
 // a blockage.
-func (o *Outbox) HandleLeaving(now time.Duration, payload []byte, serves bool) (announced bool) {
+func (o *Outbox) HandleLeaving(now time.Duration, step wire.Step, serves bool) (announced bool) {
 	l := &o.leaving
-	l.confirmed = l.confirmed || l.announced && string(payload) == confirmation
-	if serves && string(payload) == blockage {
+	l.confirmed = l.confirmed || l.announced && step == wire.StepConfirmed
+	if serves && step == wire.StepBlocked {
 		o.peer.Note(presence.Blocked)
 	}
-	if string(payload) != announcement || o.stopped.Load() || !o.peer.Note(presence.Announced) {
+	if step != wire.StepAnnounced || o.stopped.Load() || !o.peer.Note(presence.Announced) {
 		return false
 	}
 	o.releaseDeferred()
@@ -115,6 +107,6 @@ func (o *Outbox) releaseDeferred() {
 // ConfirmLeaving tells the peer that it has no open request of this node.
 func (o *Outbox) ConfirmLeaving(now time.Duration) {
 	if !o.stopped.Load() {
-		o.sendSystem(now, LeavingTarget, []byte(confirmation))
+		o.sendControl(now, wire.ControlLeaving, wire.StepConfirmed.Encode())
 	}
 }

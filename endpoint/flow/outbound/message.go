@@ -30,9 +30,6 @@ type Message struct {
 	Receipt *Receipt
 }
 
-// StreamType is the type of the messages and notifications that streams send.
-const StreamType = "railyard.Stream"
-
 // StreamEnd names the other end of a stream for rma.Notify.
 type StreamEnd struct {
 	ID string

@@ -11,6 +11,7 @@ import (
 
 	"railyard/endpoint/session"
 	"railyard/rma"
+	"railyard/wire"
 	"railyard/wire/feature"
 )
 
@@ -70,7 +71,7 @@ func (o *testOutbox) processed(target string, n uint64) {
 // releaseInCycle releases a waiter, whose peer reports a wait cycle.
 func (o *testOutbox) releaseInCycle(w *testWaiter) {
 	o.Release(o.now, &w.Waiter)
-	o.notice(Notice{Kind: ChainLength, Size: MaxChain})
+	o.notice(wire.WindowChange{Kind: wire.WindowChainLength, Size: MaxChain})
 	o.Release(o.now, &w.Waiter)
 }
 

@@ -4,14 +4,10 @@ import (
 	"time"
 
 	"railyard/endpoint/flow/presence"
+	"railyard/wire"
 )
 
-// A node that has a session before its application is ready says so, and says when that ends. Both messages go to
-// LeavingTarget.
-const (
-	inSetup = "\x07"
-	setUp   = "\x08"
-)
+// A node that has a session before its application is ready says so, and says when that ends.
 
 // AnnounceStart tells the peer whether this node is starting, if that is news.
 func (o *Outbox) AnnounceStart(now time.Duration, starting bool) {
@@ -19,20 +15,21 @@ func (o *Outbox) AnnounceStart(now time.Duration, starting bool) {
 		return
 	}
 	o.starting = starting
-	notice := setUp
+	step := wire.StepSetUp
 	if starting {
-		notice = inSetup
+		step = wire.StepInSetup
 	}
-	o.sendSystem(now, LeavingTarget, []byte(notice))
+	o.sendControl(now, wire.ControlLeaving, step.Encode())
 }
 
-// HandleStart takes the payload of a message to LeavingTarget.
-func (o *Outbox) HandleStart(payload []byte) {
-	switch string(payload) {
-	case inSetup:
+// HandleStart takes a step of the peer.
+func (o *Outbox) HandleStart(step wire.Step) {
+	switch step {
+	case wire.StepInSetup:
 		o.peer.Note(presence.InSetup)
-	case setUp:
+	case wire.StepSetUp:
 		o.peer.Note(presence.SetUp)
+	default:
 	}
 }
 

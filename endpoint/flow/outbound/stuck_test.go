@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/rma"
+	"railyard/wire"
 )
 
 // pass ticks until the waiter has a result, for at most limit, and returns how long that took. It calls each after every tick.
@@ -29,8 +30,8 @@ func TestAPlainSenderWaitsUntilItsTargetIsStuck(t *testing.T) {
 		"stuck":                       {window, func(*testOutbox) {}, StuckAfter},
 		"slow":                        {window, func(o *testOutbox) { o.processed("a", 0) }, never},
 		"idle beside stuck actors":    {0, func(o *testOutbox) { o.processed("a", 0) }, StuckAfter},
-		"idle beside slow actors":     {0, func(o *testOutbox) { o.processed("a", 0); o.notice(Notice{Kind: Moving}) }, never},
-		"stuck beside slow actors":    {0, func(o *testOutbox) { o.notice(Notice{Kind: Moving}) }, StuckAfter},
+		"idle beside slow actors":     {0, func(o *testOutbox) { o.processed("a", 0); o.notice(wire.WindowChange{Kind: wire.WindowMoving}) }, never},
+		"stuck beside slow actors":    {0, func(o *testOutbox) { o.notice(wire.WindowChange{Kind: wire.WindowMoving}) }, StuckAfter},
 		"behind a transfer that lags": {window, func(o *testOutbox) { o.unacked.counted = unackedStep }, never},
 		"stuck beside later transfers": {window, func(o *testOutbox) {
 			o.unacked.counted = uint64(o.now/(10*time.Second)%2) * unackedStep
@@ -38,7 +39,7 @@ func TestAPlainSenderWaitsUntilItsTargetIsStuck(t *testing.T) {
 	} {
 		o := newBudgetedOutbox(t, NewBudget(0, 8*window), k.size)
 		if k.size > 0 {
-			o.notice(Notice{Kind: Pause, Actor: "a"})
+			o.notice(wire.WindowChange{Kind: wire.WindowPause, Actor: "a"})
 		}
 		w := o.wait(message("a", part), true)
 		k.peer(o)
@@ -61,12 +62,12 @@ func TestALongDeadlineOutlastsAStuckTarget(t *testing.T) {
 func TestOnlyACycleReleasesASender(t *testing.T) {
 	for length, want := range map[uint64]time.Duration{0: StuckAfter - growsWithin, 3: StuckAfter - growsWithin, MaxChain: stallAfter} {
 		o := newBudgetedOutbox(t, NewBudget(window, 8*window), window)
-		o.notice(Notice{Kind: Pause, Actor: "a"})
+		o.notice(wire.WindowChange{Kind: wire.WindowPause, Actor: "a"})
 		w := o.wait(message("a", part), true)
 		took := o.pass(w, time.Hour, func() {
 			o.Release(o.now, &w.Waiter)
 			if o.chain.asking {
-				o.notice(Notice{Kind: ChainLength, Size: length})
+				o.notice(wire.WindowChange{Kind: wire.WindowChainLength, Size: length})
 			}
 		})
 		require.Equal(t, succeeded, w.results)
@@ -77,7 +78,7 @@ func TestOnlyACycleReleasesASender(t *testing.T) {
 func TestTerminatedFollowsKeptMessagesUntilItsWatcherIsStuck(t *testing.T) {
 	for _, resumes := range []bool{true, false} {
 		o := newBudgetedOutbox(t, NewBudget(0, 8*window), window)
-		o.notice(Notice{Kind: Pause, Actor: "a"})
+		o.notice(wire.WindowChange{Kind: wire.WindowPause, Actor: "a"})
 		require.NoError(t, o.send(message("a", part)))
 		terminated := &Message{Target: NewName("a"), Type: NewName(TerminatedType), System: true, Receipt: new(Receipt)}
 		require.NoError(t, o.send(terminated))
@@ -87,7 +88,7 @@ func TestTerminatedFollowsKeptMessagesUntilItsWatcherIsStuck(t *testing.T) {
 		}
 		require.True(t, queued())
 		if resumes {
-			o.notice(Notice{Kind: Pause, Actor: "a", Size: 1})
+			o.notice(wire.WindowChange{Kind: wire.WindowPause, Actor: "a", Size: 1})
 			require.False(t, o.Waiting())
 			continue
 		}
@@ -116,7 +117,7 @@ func TestShutdownGivesUpOnlyOnStuckTargets(t *testing.T) {
 
 	movedAt := o.now
 	o.now += StallReport
-	o.notice(Notice{Kind: Stall, Actor: "a"})
+	o.notice(wire.WindowChange{Kind: wire.WindowStall, Actor: "a"})
 	require.Equal(t, movedAt+StuckAfter, o.GivesUpAt(o.now, 0))
 	require.Equal(t, movedAt+wait, o.GivesUpAt(o.now, wait))
 }

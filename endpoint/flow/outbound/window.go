@@ -7,8 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"railyard/endpoint/session"
+	"railyard/wire"
 )
+
+// StallReport is how long a receiver holds a query before it sends a wire.WindowStall.
+const StallReport = time.Second
 
 // ControlCredit is how far control messages may exceed a window that is smaller than its maximum.
 const ControlCredit = 64 << 10
@@ -25,7 +28,7 @@ const (
 //
 // The session still enforces the maximum, and returns credit. The outbox keeps to the current size, and says when that is too small.
 type peerWindow struct {
-	demand, told Demand
+	demand, told wire.Demand
 	paused       map[string]*pause
 	// control lists the control actors that the peer has named.
 	control []string
@@ -124,7 +127,7 @@ func (o *Outbox) tellDemand(now time.Duration) {
 	w, size := &o.window, o.s.PeerWindowSize()
 	d := w.demand
 	if size == o.s.PeerWindow() {
-		d = Demand{Resizes: d.Resizes}
+		d = wire.Demand{Resizes: d.Resizes}
 	}
 	d.InUse = o.inUse() - min(o.inUse(), o.credit.borrowed)
 	if d.Resizes == w.told.Resizes {
@@ -137,22 +140,22 @@ func (o *Outbox) tellDemand(now time.Duration) {
 	}
 	if d != w.told {
 		w.told = d
-		o.sendSystem(now, DemandTarget, d.encode())
+		o.sendControl(now, wire.ControlDemand, d.Encode())
 	}
 }
 
-// HandleNotice takes the payload of a message to NoticeTarget, and sends what it allows. If it returns true, the caller owes a
+// HandleNotice takes the payload of a wire.ControlWindow, and sends what it allows. If it returns true, the caller owes a
 // call of AnswerInquiry.
 func (o *Outbox) HandleNotice(now time.Duration, payload []byte) (inquiry bool) {
-	n, ok := parseNotice(payload)
+	n, ok := wire.ParseWindowChange(payload)
 	if !ok || o.stopped.Load() {
 		return false
 	}
 	switch w := &o.window; n.Kind {
-	case Resize:
+	case wire.WindowResize:
 		o.s.SetPeerWindowSize(n.Size)
-		w.demand = Demand{Resizes: w.demand.Resizes + 1}
-	case Pause:
+		w.demand = wire.Demand{Resizes: w.demand.Resizes + 1}
+	case wire.WindowPause:
 		if w.paused == nil {
 			w.paused = make(map[string]*pause)
 		}
@@ -161,26 +164,26 @@ func (o *Outbox) HandleNotice(now time.Duration, payload []byte) (inquiry bool) 
 		} else if len(w.paused) < maxPaused {
 			w.paused[n.Actor] = &pause{allowance: n.Size}
 		}
-	case Resume:
+	case wire.WindowResume:
 		delete(w.paused, n.Actor)
 		if q := o.queues.byTarget[n.Actor]; q != nil {
 			q.resumed = true
 		}
-	case Stall:
+	case wire.WindowStall:
 		if _, open := o.credit.queries[n.Actor]; open {
 			o.credit.queries[n.Actor] = query{since: now - StallReport, stalled: true}
 		}
-	case Inquiry:
+	case wire.WindowInquiry:
 		return true
-	case ChainLength:
+	case wire.WindowChainLength:
 		o.chainAnswered(now, n.Size)
 		return false
-	case Blocked:
+	case wire.WindowBlocked:
 		o.reasons.blocked.note(now)
 		return false
-	case Moving:
+	case wire.WindowMoving:
 		o.reasons.movedAt = now
-	case Control:
+	case wire.WindowControl:
 		if len(w.control) < MaxControl+ownControl {
 			w.control = append(w.control, n.Actor)
 		}
@@ -190,20 +193,20 @@ func (o *Outbox) HandleNotice(now time.Duration, payload []byte) (inquiry bool) 
 }
 
 // Notify sends a notice about this node's own window to the peer.
-func (o *Outbox) Notify(now time.Duration, n Notice) {
+func (o *Outbox) Notify(now time.Duration, n wire.WindowChange) {
 	if o.stopped.Load() {
 		return
 	}
-	if n.Kind == Blocked && o.blocksAtStuckActor(now) { // that actor may be waiting for this node, as in Shutdown
+	if n.Kind == wire.WindowBlocked && o.blocksAtStuckActor(now) { // that actor may be waiting for this node, as in Shutdown
 		return
 	}
-	if n.Kind == Resize {
+	if n.Kind == wire.WindowResize {
 		o.s.SetWindowSize(now, n.Size)
 	}
-	o.sendSystem(now, NoticeTarget, n.encode())
+	o.sendControl(now, wire.ControlWindow, n.Encode())
 }
 
-// sendSystem fails only if the session is ending, and then nothing waits for the message.
-func (o *Outbox) sendSystem(now time.Duration, target string, payload []byte) {
-	_ = o.s.Send(now, &session.Message{Target: o.s.Intern(target), Type: o.s.Intern(windowType), System: true, Payload: payload})
+// sendControl is Session.SendControl. That fails only if the session is ending, and then nothing waits for the message.
+func (o *Outbox) sendControl(now time.Duration, c wire.Control, payload []byte) {
+	_ = o.s.SendControl(now, c, payload)
 }

@@ -16,12 +16,12 @@ import (
 
 	"railyard/actors"
 	"railyard/endpoint"
-	"railyard/endpoint/flow/outbound"
 	"railyard/endpoint/session"
 	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rail/verbs"
 	"railyard/rma"
+	"railyard/wire"
 )
 
 func openCard(t *testing.T, d device) *verbs.Card {
@@ -36,18 +36,18 @@ func openCard(t *testing.T, d device) *verbs.Card {
 // silentHost is the host of a manager that receives no messages.
 type silentHost struct{ endpoint.Host }
 
-func (silentHost) Ready() bool                                               { return true }
-func (silentHost) JoinBudget(*endpoint.Endpoint) uint64                      { return 64 << 20 }
-func (silentHost) LeaveBudget(*endpoint.Endpoint)                            {}
-func (silentHost) Demand(*endpoint.Endpoint, outbound.Demand, time.Duration) {}
-func (silentHost) WaitsOn(*endpoint.Endpoint) bool                           { return false }
-func (silentHost) AwaitReplies(context.Context, *endpoint.Endpoint)          {}
-func (silentHost) WatchRequests(func())                                      {}
-func (silentHost) CalledPeers() map[*endpoint.Endpoint]bool                  { return nil }
-func (silentHost) ForwardsTo(*endpoint.Endpoint) bool                        { return false }
-func (silentHost) Serves() bool                                              { return false }
-func (silentHost) EndpointUp(*endpoint.Endpoint)                             {}
-func (silentHost) EndpointDown(*endpoint.Endpoint, error)                    {}
+func (silentHost) Ready() bool                                           { return true }
+func (silentHost) JoinBudget(*endpoint.Endpoint) uint64                  { return 64 << 20 }
+func (silentHost) LeaveBudget(*endpoint.Endpoint)                        {}
+func (silentHost) Demand(*endpoint.Endpoint, wire.Demand, time.Duration) {}
+func (silentHost) WaitsOn(*endpoint.Endpoint) bool                       { return false }
+func (silentHost) AwaitReplies(context.Context, *endpoint.Endpoint)      {}
+func (silentHost) WatchRequests(func())                                  {}
+func (silentHost) CalledPeers() map[*endpoint.Endpoint]bool              { return nil }
+func (silentHost) ForwardsTo(*endpoint.Endpoint) bool                    { return false }
+func (silentHost) Serves() bool                                          { return false }
+func (silentHost) EndpointUp(*endpoint.Endpoint)                         {}
+func (silentHost) EndpointDown(*endpoint.Endpoint, error)                {}
 
 // startManager starts a node below package actors, where the chunk size can be set. 0 is the default.
 func startManager(t *testing.T, d device, chunk int) *endpoint.Manager {

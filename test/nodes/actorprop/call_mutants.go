@@ -7,7 +7,7 @@ var callMutants = []mutant{
 		"if «on» { r.finish(nil, cause) } else { «old» }"},
 	{"async-call-never-ends", "actors/call.go", "c.endWith(ctx)", skipped},
 	{"cancel-not-sent", "actors/cancel.go", "sent.to.sendCancel(id)", skipped},
-	{"cancel-stops-at-forwarder", "actors/forward.go", "defer q.cancelCopy(sender, about.text)", skipped},
+	{"cancel-stops-at-forwarder", "actors/forward.go", "defer q.cancelCopy(sender, hop.Address)", skipped},
 	{"cancel-misses-queued-call", "actors/internal/request/cancels.go", "t.recent[id] = struct{}{}", skipped},
 	{"cancel-without-opt-in", "actors/deadline.go", "!optedIn ||", "!optedIn && !«on» ||"},
 	{"cancel-after-answer", "actors/requests.go", "q.cancels.Answered(request.ID{Caller: to.peer.address, Name: to.id})", skipped},

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"railyard/endpoint/flow/outbound"
+	"railyard/wire"
 )
 
 // stuckAfter is how long an actor may process nothing before a send without a deadline fails.
@@ -40,7 +41,7 @@ func populatePatience(n *node) {
 func (n *node) reportBlocked() {
 	if slices.ContainsFunc(n.endpoints, func(e *endpoint) bool { return e.outbox.Blocks() }) {
 		for _, e := range n.endpoints {
-			e.touch().outbox.Notify(n.w.now, outbound.Notice{Kind: outbound.Blocked})
+			e.touch().outbox.Notify(n.w.now, wire.WindowChange{Kind: wire.WindowBlocked})
 		}
 	} else if n.w.calm {
 		return
