@@ -11,7 +11,7 @@ type Refusal struct {
 }
 
 // Refusals is a list in its encoded form, so that a frame that carries it neither copies nor
-// allocates. Only ParseRefusals and Add make valid ones; nil is the empty list.
+// allocates. Only the parsers and Add make valid ones; nil is the empty list.
 type Refusals []byte
 
 // Add appends one. The caller keeps the list within MaxRefusals.
@@ -37,10 +37,8 @@ func (r Refusals) At(i int) Refusal {
 	}
 }
 
-// ParseRefusals checks a list that travels with a count: each of them is about a frame that the
-// count covers. The result aliases b. It does not allocate.
-func ParseRefusals(b []byte, count uint64) (Refusals, error) { return parseRefusals(0, b, count) }
-
+// parseRefusals checks a list that travels with a count: each of them is about a frame that the count covers. The result aliases b. It
+// does not allocate.
 func parseRefusals(k Kind, b []byte, count uint64) (Refusals, error) {
 	if len(b) == 0 {
 		return nil, nil
