@@ -1,4 +1,5 @@
-// Package runqueue measures how long this process's goroutines wait for a CPU, so that a timeout does not blame that wait on the network.
+// Package runqueue measures how long this process's goroutines wait for a CPU, so that a timeout does not blame that wait on the network,
+// and the operator learns of it. docs/internals/connections.md says why the session and the failure detector judge lateness by themselves.
 package runqueue
 
 import (
