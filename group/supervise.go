@@ -281,7 +281,7 @@ func classOf(err error) supervision.Class {
 // retire applies the policy to a failure, unless ctx has ended, and fails the broadcast that waits for the member.
 func (g *Group) retire(ctx context.Context, in *incarnation, record *supervision.Record, err error, retry bool) supervision.Directive {
 	r, d, state := in.rank, supervision.Directive{Action: supervision.Stop}, Failed
-	if g.node.Stopping() { // that is no failure of the member, which is Removed when the node has ended
+	if g.node.EndsItsActors() { // that is no failure of the member, which is Removed when the node has ended
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		g.current.settle(r.running, rma.Unknown(err))

@@ -48,8 +48,8 @@ func (s *stream) tell(f *frame) { _ = s.send(f) }
 
 // sendTo sends a small frame to a listener, or to a stream that has no open end here.
 func sendTo(e *endpoint.Endpoint, target string, f *frame) error {
-	_, err := endpoint.PeerOf(e).Send(&outbound.Message{Target: outbound.NewNameOnce(target), Type: outbound.NewName(wire.StreamType), System: true,
-		Payload: f.append(make([]byte, 0, maxFrameHead))})
+	_, err := endpoint.PeerOf(e).Send(&outbound.Message{Target: outbound.NewNameOnce(target), Type: outbound.NewName(wire.StreamType),
+		System: true, Payload: f.append(make([]byte, 0, maxFrameHead))})
 	return err
 }
 

@@ -29,6 +29,9 @@ var covered = map[string]string{
 // noPlace has the reason for each of the others. A key also stands for the names below it.
 var noPlace = map[string]string{
 	"actors/actorstest": "a test kit", "rail/railtest": "a test kit", "rail/faultproxy": "a test kit",
+	"rail/railtest/contract": "a test kit", "rail/railtest/rkeys": "a test kit",
+	"admin/problems": "plumbing", "endpoint/flow/outbound": "plumbing", "endpoint/flow/presence": "plumbing", "endpoint/railset": "plumbing",
+	"rail/nic": "plumbing", "rail.PortTable": "plumbing", "rail.Prober": "plumbing", "rail.Splitter": "plumbing", "rail.HCATester": "plumbing",
 	"endpoint/session": "plumbing", "endpoint.Host": "plumbing", "endpoint.Config.Look": "plumbing",
 	"rail.Config": "plumbing", "rail.DevicesConfig": "plumbing", "rail.LinkSource": "plumbing", "rail.Joiner": "plumbing",
 	"rail.Link": "plumbing", "rail.SessionLink": "plumbing", "rail.Placer": "plumbing", "rail.Direct": "plumbing",

@@ -285,7 +285,7 @@ func (s *site) mend() {
 	for a := range hosts {
 		for b := range hosts {
 			if a != b {
-				s.Network().Wire(s.Address(a, 0), s.Address(b, 1)).Cut()
+				s.InMemoryNetwork().Wire(s.Address(a, 0), s.Address(b, 1)).Cut()
 			}
 		}
 	}
@@ -294,7 +294,7 @@ func (s *site) mend() {
 // wires calls f for each link between two hosts.
 func (s *site) wires(a, b *process, f func(railtest.Wire)) {
 	for k := range 2 {
-		f(s.Network().Wire(s.Address(a.Index, k), s.Address(b.Index, k)))
+		f(s.InMemoryNetwork().Wire(s.Address(a.Index, k), s.Address(b.Index, k)))
 	}
 }
 
