@@ -14,6 +14,7 @@ import (
 
 	"railyard/actors"
 	"railyard/endpoint"
+	"railyard/internal/protoactor"
 	"railyard/rma"
 	"railyard/supervision"
 )
@@ -281,7 +282,7 @@ func classOf(err error) supervision.Class {
 // retire applies the policy to a failure, unless ctx has ended, and fails the broadcast that waits for the member.
 func (g *Group) retire(ctx context.Context, in *incarnation, record *supervision.Record, err error, retry bool) supervision.Directive {
 	r, d, state := in.rank, supervision.Directive{Action: supervision.Stop}, Failed
-	if g.node.EndsItsActors() { // that is no failure of the member, which is Removed when the node has ended
+	if g.nodeIsEnding() { // that is no failure of the member, which is Removed when the node has ended
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		g.current.settle(r.running, rma.Unknown(err))
@@ -319,4 +320,9 @@ func (g *Group) retire(ctx context.Context, in *incarnation, record *supervision
 		g.end(fmt.Errorf("%w by its policy: %s: %s", ErrStopped, f.Rail, err.Error()))
 	}
 	return d
+}
+
+// nodeIsEnding reports whether the node's Shutdown has begun to end its spawned actors and its sessions.
+func (g *Group) nodeIsEnding() bool {
+	return g.node.ActorSystem().Extensions.Get(protoactor.NodeExtension).(interface{ Ending() bool }).Ending()
 }

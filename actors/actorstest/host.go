@@ -13,6 +13,7 @@ import (
 // host is one incarnation's access to the network. Like a kernel, it closes whatever a dead process had open.
 type host struct {
 	rail.Kind
+	network *railtest.Network
 
 	mu      sync.Mutex
 	closers []func()
@@ -79,3 +80,6 @@ type listener struct {
 
 // Accept implements rail.Listener.
 func (l listener) Accept() (rail.Conn, error) { return l.host.ownConn(l.Listener.Accept()) }
+
+// Network lets the project's own simulators set faults that Cluster does not offer.
+func (h *host) Network() *railtest.Network { return h.network }

@@ -31,7 +31,7 @@ func (n *Node) PID(id string) *actor.PID { return actor.NewPID(n.Address(), id) 
 func (c *Cluster) start(i int) *Node {
 	c.t.Helper()
 	warnings := slog.NewTextHandler(c.log, &slog.HandlerOptions{Level: slog.LevelWarn}).WithAttrs([]slog.Attr{slog.Int("node", i)})
-	n := &Node{Index: i, host: &host{Kind: c.network.Kind()}}
+	n := &Node{Index: i, host: &host{Kind: c.network.Kind(), network: c.network}}
 	n.System = actors.NewSystem(actor.WithDeadLetterThrottleInterval(time.Millisecond),
 		actor.WithLoggerFactory(func(system *actor.ActorSystem) *slog.Logger { return slog.New(noSocket{warnings, system, c.t.Error}) }))
 	cfg := actors.Config{Transports: []rail.Kind{n.host}, Secret: []byte("the secret of a test cluster")}

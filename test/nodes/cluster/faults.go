@@ -156,7 +156,7 @@ func (w *world) mute(nodes []int) {
 	for _, from := range nodes {
 		for _, to := range except(w.all(), nodes) {
 			for rail := range 2 {
-				w.InMemoryNetwork().Wire(w.Address(from, rail), w.Address(to, rail)).BlackHole(railtest.Forth)
+				w.wire(w.Address(from, rail), w.Address(to, rail)).BlackHole(railtest.Forth)
 			}
 		}
 	}
@@ -227,7 +227,7 @@ func (w *world) heal() {
 func (w *world) separateSwitches() {
 	for _, a := range w.all() {
 		for _, b := range except(w.all(), []int{a}) {
-			w.InMemoryNetwork().Wire(w.Address(a, 0), w.Address(b, 1)).Cut()
+			w.wire(w.Address(a, 0), w.Address(b, 1)).Cut()
 		}
 	}
 }

@@ -69,7 +69,8 @@ type site struct {
 
 func newSite(t *testing.T, w *world) *site {
 	s := &site{world: w, active: make(map[string]*process), dials: make(map[string]int)}
-	w.Cluster = actorstest.New(siteLog{t, s}, hosts, actorstest.Links(200*time.Microsecond, 0), actorstest.Configure(s.configure))
+	w.Cluster = actorstest.New(siteLog{t, s}, hosts, actorstest.Links(200*time.Microsecond, 0), actorstest.Configure(s.configure),
+		actorstest.Configure(w.findNetwork))
 	for i := range hosts {
 		w.Kill(i)
 		s.freed = append(s.freed, i)
@@ -285,7 +286,7 @@ func (s *site) mend() {
 	for a := range hosts {
 		for b := range hosts {
 			if a != b {
-				s.InMemoryNetwork().Wire(s.Address(a, 0), s.Address(b, 1)).Cut()
+				s.wire(s.Address(a, 0), s.Address(b, 1)).Cut()
 			}
 		}
 	}
@@ -294,7 +295,7 @@ func (s *site) mend() {
 // wires calls f for each link between two hosts.
 func (s *site) wires(a, b *process, f func(railtest.Wire)) {
 	for k := range 2 {
-		f(s.InMemoryNetwork().Wire(s.Address(a.Index, k), s.Address(b.Index, k)))
+		f(s.wire(s.Address(a.Index, k), s.Address(b.Index, k)))
 	}
 }
 

@@ -14,12 +14,14 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/rail/railtest"
 )
 
 // world is one run. The nodes below size may be members, and the one at size is a client. Visitors, which are short-lived
 // clients, have the addresses after that.
 type world struct {
 	*actorstest.Cluster
+	network  *railtest.Network // see findNetwork
 	seed     uint64
 	rand     *rand.Rand // only for the test's goroutine
 	size     int
@@ -103,7 +105,7 @@ func (quiet) Output() io.Writer { return io.Discard }
 func (w *world) build(t *testing.T) {
 	w.over = t.Context().Done()
 	nodes := w.size + 1 + w.visitors
-	w.Cluster = actorstest.New(quiet{t}, nodes, actorstest.Links(200*time.Microsecond, 0),
+	w.Cluster = actorstest.New(quiet{t}, nodes, actorstest.Links(200*time.Microsecond, 0), actorstest.Configure(w.findNetwork),
 		actorstest.Configure(func(i int, c *actors.Config) {
 			c.Errors = map[string]error{"stale": errStale}
 			if w.profile.moves {
