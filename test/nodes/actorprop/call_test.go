@@ -83,6 +83,8 @@ func (p *program) oracle(ctx actor.Context) {
 		ctx.Respond(fmt.Errorf("<%s>: %w", request, errOracle))
 	case "late":
 		time.AfterFunc(lateReply, func() { root.Send(sender, request) })
+	case "later": // it outlasts a kill, which takes half a second
+		time.AfterFunc(2*lateReply, func() { root.Send(sender, request) })
 	case "twice":
 		time.AfterFunc(time.Millisecond, func() { root.Send(sender, request) })
 		fallthrough
@@ -143,7 +145,7 @@ func (p *program) callAcrossRestart() {
 	for range 2 {
 		p.endNode(p.lives[node], false)
 		p.restart()
-		p.startCall(&call{from: p.lives[node], to: to, via: to, behavior: "late"}, false)
+		p.startCall(&call{from: p.lives[node], to: to, via: to, behavior: "later"}, false)
 		time.Sleep(lateReply / 4)
 	}
 }
