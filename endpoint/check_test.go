@@ -58,3 +58,24 @@ func TestCheckSamplesTheLossOfEachRail(t *testing.T) {
 		require.Equal(t, map[string]float64{"10.0.0.1:7400 10.0.0.2:7400": 0, "10.0.1.1:7400 " + lossyAddress: 0.05}, loss)
 	})
 }
+
+// portKind has a port table, as has a transport that embeds the verbs transport. Its connections have no probe.
+type portKind struct {
+	rail.Kind
+	rail.PortTable
+}
+
+func TestCheckReportsNoRDMAProbeThatHasNotRun(t *testing.T) {
+	virtually(t, func(t *testing.T) {
+		g := &ground{kinds: map[string]rail.Kind{rail.KindTCP: portKind{Kind: railtest.NewNetwork().Kind()}}}
+		start := func(h *fakeHost) *peer {
+			return launch(t, g, []rail.Binding{rail.Card("eth0", 7400)}, func(c *Config) { c.Look, c.Links = h.look, h.watch })
+		}
+		a, b := start(newFakeHost("eth0 10.0.0.1/24")), start(newFakeHost("eth0 10.0.0.2/24"))
+		report, err := connectTo(t, a, b.Address()).CheckPaths(t.Context())
+		require.NoError(t, err)
+		require.Len(t, report.Pairs, 1)
+		require.True(t, report.Pairs[0].FullSize)
+		require.Empty(t, report.Pairs[0].RDMA)
+	})
+}
