@@ -33,9 +33,11 @@ var (
 	untilStop = time.Date(2200, 1, 1, 0, 0, 0, 0, time.UTC)
 )
 
-type fraction struct{ numerator, denominator time.Duration }
+type fraction struct{ numerator, denominator int }
 
-func (f fraction) of(d time.Duration) time.Duration { return d / f.denominator * f.numerator }
+func (f fraction) of(d time.Duration) time.Duration {
+	return d / time.Duration(f.denominator) * time.Duration(f.numerator)
+}
 
 // callers describes those who send to the grains of a member.
 type callers struct {
