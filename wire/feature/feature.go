@@ -1,8 +1,8 @@
 // Package feature is not for applications, and may change in any release. It negotiates the wire version and the features of a session. It
 // is pure.
 //
-// To add a feature, give it the next free bit and a name, and a row in docs/internals/wire-features.md. Bits and names are never reused.
-// One release later it joins Required, and its fallback goes.
+// To add a feature, give it the next free bit, a name, a case in Without, and a row in docs/internals/wire-features.md. Bits and names are
+// never reused. Exclude it from Required, or the last release is refused. One release later it joins Required, and its fallback goes.
 package feature
 
 import (
