@@ -57,3 +57,19 @@ func (m *Manager) warn(peer string) {
 		m.cfg.Events.Publish(w)
 	}
 }
+
+// ownNICs is a transport whose NICs are not the kernel's.
+type ownNICs interface {
+	NICSpeed(address string) (bytesPerSecond uint64)
+}
+
+// nicSpeed returns the bytes per second of the NIC that has a connection's local address, or 0 if that is unknown.
+func (m *Manager) nicSpeed(address string) uint64 {
+	s := m.nics.Snapshot()
+	if i := s.Index(address); i >= 0 {
+		if kind, ok := m.cfg.Kinds[s.Bindings[i].Kind].(ownNICs); ok {
+			return kind.NICSpeed(address)
+		}
+	}
+	return s.Speed(address)
+}

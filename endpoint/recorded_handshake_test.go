@@ -50,14 +50,15 @@ func TestTheRecordedHandshakeHasTodaysProofs(t *testing.T) {
 	require.Equal(t, r.confirm.GetMac(), session.ConfirmProof(key, &r.challenge, &r.hello, &r.confirm))
 }
 
-func TestTodaysOfferIsTheRecordedOneWithAMark(t *testing.T) {
+func TestTodaysOfferAddsAMarkAndSharingToTheRecordedOne(t *testing.T) {
 	const mark, nonceMarker = 1 << 28, 8
 	r, today := readRecordedHandshake(t), feature.Protocol{Version: wire.Version, Features: feature.All()}
-	require.Equal(t, today, feature.Agree(&r.challenge, &r.hello))
+	earlier := feature.Protocol{Version: wire.Version, Features: feature.All() &^ feature.Sharing}
+	require.Equal(t, earlier, feature.Agree(&r.challenge, &r.hello))
 	c, h := offers(today, today)
 	require.Equal(t, today, feature.Agree(c, h), "the mark is no feature")
-	require.EqualValues(t, mark, c.GetFeatures()^r.challenge.GetFeatures())
-	require.EqualValues(t, mark, h.GetFeatures()^r.hello.GetFeatures())
+	require.EqualValues(t, mark|feature.Sharing, c.GetFeatures()^r.challenge.GetFeatures())
+	require.EqualValues(t, mark|feature.Sharing, h.GetFeatures()^r.hello.GetFeatures())
 	require.Equal(t, r.challenge.GetNonce()[wire.NonceSize-nonceMarker:], c.GetNonce()[wire.NonceSize-nonceMarker:])
 	require.Equal(t, r.hello.GetNonce()[wire.NonceSize-nonceMarker:], h.GetNonce()[wire.NonceSize-nonceMarker:])
 }

@@ -7,16 +7,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/Mellanox/rdmamap"
 
 	"railyard/rail/nic"
 )
-
-// sysfsNet is where the kernel describes its network interfaces.
-const sysfsNet = "/sys/class/net"
 
 // Device describes a local NIC.
 type Device struct {
@@ -112,7 +107,7 @@ func isUplink(port nic.Interface, bridge string) bool {
 // them, because sysfs shows the network namespace that mounted it, which may not be ours.
 func (c *interfaceInfo) readHardware(sysfs string) {
 	dir := filepath.Join(sysfs, c.name)
-	c.driver, c.speed, c.rdma = linkBase(filepath.Join(dir, "device", "driver")), readSpeed(filepath.Join(dir, "speed")), rdmaOf(c.name)
+	c.driver, c.speed, c.rdma = linkBase(filepath.Join(dir, "device", "driver")), nic.Speed(sysfs, c.name), rdmaOf(c.name)
 }
 
 // routable returns the addresses that another host could dial, IPv4 first. Within a family the stable ones come first, because the first
@@ -135,19 +130,6 @@ func linkBase(path string) string {
 		return ""
 	}
 	return filepath.Base(target)
-}
-
-// readSpeed returns bits per second, or 0 if unknown. The file holds Mbit/s, or -1.
-func readSpeed(path string) uint64 {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return 0
-	}
-	megabits, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 32)
-	if err != nil || megabits <= 0 {
-		return 0
-	}
-	return uint64(megabits) * 1_000_000
 }
 
 // rdmaOf returns the name of a NIC's RDMA device, or "". The library can panic on hardware that it does not expect, which is treated as

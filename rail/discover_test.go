@@ -76,7 +76,7 @@ func TestReadInterfaceFromSysfs(t *testing.T) {
 	assert.Equal(t, interfaceInfo{name: "card0", driver: "mlx5_core", speed: 100_000_000_000}, c)
 	for _, unknown := range []string{"-1\n", "", "fast", "99999999999999"} {
 		require.NoError(t, os.WriteFile(speed, []byte(unknown), 0o644))
-		assert.Zero(t, readSpeed(speed), unknown)
+		assert.Zero(t, nic.Speed(sysfs, "card0"), unknown)
 	}
 	gone := interfaceInfo{name: "gone"}
 	gone.readHardware(sysfs)

@@ -19,7 +19,7 @@ type Host struct {
 
 // Look lists this host's NICs and addresses.
 func Look() (Host, error) {
-	return look(func(c *interfaceInfo) { c.readHardware(sysfsNet) })
+	return look(func(c *interfaceInfo) { c.readHardware(nic.Sysfs) })
 }
 
 // look asks the kernel for the NICs, and has complete add attributes to each.

@@ -9,6 +9,11 @@ type Beat struct {
 	Seen uint64 // the highest count of the peer's Acks that was processed on this generation
 	// Clock is as in Ack.
 	Clock uint64
+	// Speed is that of the sender's NIC in bytes per second, or 0 if unknown. Turn numbers the session among the sender's busy ones.
+	Speed uint64
+	Turn  uint16
+	// Width is 1 if the sender has measured the rail to be as fast as any, 2 if far slower, and otherwise 0.
+	Width uint8
 }
 
 // Append appends the frame. It does not allocate where b has room.
@@ -19,12 +24,15 @@ func (f *Beat) Append(b []byte) []byte {
 	le.PutUint64(head[24:], f.Held)
 	le.PutUint64(head[32:], f.Seen)
 	le.PutUint64(head[40:], f.Clock)
+	le.PutUint64(head[48:], f.Speed)
+	le.PutUint16(head[56:], f.Turn)
+	head[58] = f.Width
 	return b
 }
 
 // ParseBeat reads the frame. It does not allocate.
 func ParseBeat(h Header, head []byte) (Beat, error) {
-	if err := (frame{h, head, nil}).check(KindBeat, 48); err != nil {
+	if err := (frame{h, head, nil}).check(KindBeat, 59); err != nil {
 		return Beat{}, err
 	}
 	return Beat{
@@ -33,6 +41,9 @@ func ParseBeat(h Header, head []byte) (Beat, error) {
 		Held:  le.Uint64(head[24:]),
 		Seen:  le.Uint64(head[32:]),
 		Clock: le.Uint64(head[40:]),
+		Speed: le.Uint64(head[48:]),
+		Turn:  le.Uint16(head[56:]),
+		Width: head[58],
 	}, nil
 }
 

@@ -55,7 +55,7 @@ func (d *division) decide(g *Generation, o *Op) (size uint64, other *Generation)
 func (d *division) survey(g *Generation, o *Op) {
 	d.lanes = append(d.lanes[:0], g)
 	for _, other := range o.queuedOn {
-		if other != g && other.takesData() {
+		if other != g && other.takesData() && (!o.Background || !other.yield.paused()) {
 			d.lanes = append(d.lanes, other)
 		}
 	}

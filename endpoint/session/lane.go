@@ -25,7 +25,8 @@ type Lane struct {
 	highest wire.Generation // the highest number that was reserved, attached or retired
 	barred  wire.Generation // the highest number that the peer has retired without it being attached here
 
-	degraded bool // as of the latest DegradedChanged effect
+	degraded bool        // as of the latest DegradedChanged effect
+	width    sched.Width // as of the latest announceWidth
 }
 
 // maxLeap bounds how far a join may raise a rail's generation number, so that a peer cannot exhaust the numbers.

@@ -134,10 +134,8 @@ func (t *operations) offer(o *Op) {
 		}
 		return
 	}
-	for l := range t.s.lanes.all() {
-		if l.Carries() {
-			l.current.offer(o)
-		}
+	for _, p := range t.s.lanes.carriers() { // the first to get it take its parts, if it has few
+		t.s.lanes.generationOf(p).offer(o)
 	}
 }
 

@@ -236,8 +236,10 @@ func (p *writePlan) addRDMAWrite(o *Op, size uint64, key *remoteKey) {
 	chunk := o.take(min(size, piece.End()-address))
 	p.out.AddPlace(rma.Place{Source: source[:chunk.n:chunk.n], Address: address, Key: piece.Key,
 		At: p.out.Size() + len(p.scratch) - p.flushed})
-	p.setScratch((&wire.Placed{Op: o.ID, Region: o.Region, Base: base, Total: uint64(o.size()),
-		Position: chunk.at, Size: uint32(chunk.n), Notify: o.Notify != nil}).Append(p.scratch))
+	extended := (&wire.Placed{Op: o.ID, Region: o.Region, Base: base, Total: uint64(o.size()),
+		Position: chunk.at, Size: uint32(chunk.n), Notify: o.Notify != nil}).Append(p.scratch)
+	g.markChunk(o, extended[len(p.scratch):])
+	p.setScratch(extended)
 	o.pinFrame()
 	p.addEntry(&planned{size: g.headerSize(), item: item{kind: wire.KindPlaced, op: o, at: chunk.at, n: uint32(chunk.n), frames: 1,
 		bytes: uint32(g.headerSize()) + uint32(chunk.n), bulk: true}})

@@ -7,13 +7,20 @@ import (
 
 // Limit sets the bytes per second that one host sends, and that it receives, over all its cables together. 0: no limit. Unlike
 // [Wire.Slow], it makes the peers of a host compete for its NIC, and it outlasts Heal. A write of one packet passes the queues of other
-// connections, as under fair queueing.
+// connections, as under fair queueing. A node takes the rate of sending for the speed of its NIC, as of each new connection.
 func (n *Network) Limit(address string, send, receive int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	p := n.portOf(host(address))
 	p.send.setRate(send)
 	p.receive.setRate(receive)
+}
+
+// NICSpeed tells a node the rate at which [Network.Limit] lets a host send, as a kernel would tell the speed of a link.
+func (k kind) NICSpeed(address string) uint64 {
+	k.n.mu.Lock()
+	defer k.n.mu.Unlock()
+	return uint64(max(k.n.portOf(host(address)).send.limit(0), 0))
 }
 
 // port is where all cables of a host meet.

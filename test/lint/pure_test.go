@@ -11,7 +11,7 @@ import (
 func pure(s *source) bool {
 	switch s.dir() {
 	case "wire", "rma", "endpoint/session", "wire/feature", "endpoint/flow/inbound", "endpoint/flow/outbound",
-		"rail/paths", "endpoint/flow/presence", "endpoint/railset", "endpoint/session/sched", purest:
+		"rail/paths", "endpoint/flow/presence", "endpoint/railset", "endpoint/session/sched", "endpoint/session/share", purest:
 		return true
 	case "supervision":
 		return !strings.HasPrefix(s.path, "supervision/adapter")

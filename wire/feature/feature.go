@@ -21,6 +21,8 @@ const (
 	// EarlyFences means that the peer tests its HCA when it is asked to, and fences the connection if that gets no response. It depends
 	// on Recalls.
 	EarlyFences Set = 1 << 56
+	// Sharing means that the peer marks its background chunks and pauses them when it is asked to, and that Beats have a speed and a turn.
+	Sharing Set = 1 << 57
 )
 
 // releaseMark is in every challenge and hello, and never part of an agreement. The three releases before this one lack it, and offer the
@@ -45,7 +47,7 @@ var known = []struct {
 	{1 << 34, "leaving"}, {1 << 35, "early-goodbye"}, {1 << 38, "last-call"}, {1 << 39, "receipts"}, {1 << 30, "starting"},
 	{1 << 44, "sequence"}, {1 << 45, "clocks"}, {Recalls, "recalls"}, {1 << 40, "quick-gets"}, {1 << 42, "early-results"},
 	{1 << 43, "background-gets"}, {1 << 25, "packs"}, {1 << 41, "quiet-beats"}, {1 << 52, "early-retire"}, {1 << 53, "pending-keys"},
-	{1 << 54, "rdma-probes"}, {1 << 55, "split-keys"}, {EarlyFences, "early-fences"},
+	{1 << 54, "rdma-probes"}, {1 << 55, "split-keys"}, {EarlyFences, "early-fences"}, {Sharing, "sharing"},
 }
 
 // All returns every feature of this release.
@@ -57,7 +59,7 @@ func All() (all Set) {
 }
 
 // Required returns the features without which a peer is refused.
-func Required() Set { return All() &^ (Recalls | EarlyFences) }
+func Required() Set { return All() &^ (Recalls | EarlyFences | Sharing) }
 
 // Has reports whether s contains all of f.
 func (s Set) Has(f Set) bool { return s&f == f }
@@ -84,6 +86,8 @@ func Without(names []string) (Set, error) {
 			set &^= Recalls | EarlyFences
 		case "early-fences":
 			set &^= EarlyFences
+		case "sharing":
+			set &^= Sharing
 		default:
 			return 0, fmt.Errorf("%q is not a feature that can be turned off (only these are: %s)", name, All()&^Required())
 		}

@@ -33,6 +33,7 @@ type Snapshot struct {
 	selection     *selection
 	wants         []*want         // by device
 	carrierUp     map[string]bool // of the NICs that may carry a shared address
+	speeds        map[netip.Addr]uint64
 	sharedSubnets []*rail.SharedSubnetError
 	ignored       []*rail.IgnoredError
 	unbound       []rail.Event // a warning for each wanted binding that has no listener yet
@@ -145,6 +146,7 @@ func (t *Tracker) publish(chosen *selection, serial uint64, unbound []rail.Event
 			s.unbound = append(s.unbound, unboundWarning(b, errNICAbsent))
 		}
 	}
+	s.speeds = readSpeeds(nic.Sysfs, chosen, s.Addresses)
 	s.sharedSubnets = sharedSubnets(chosen.host, s)
 	if t.usesAllNICs() {
 		hostAddress := slices.ContainsFunc(chosen.wants, func(w *want) bool { return w.anyNIC })

@@ -74,7 +74,11 @@ func (s *Scheduler) priceBytes() {
 		}
 	}
 	for _, p := range s.carriers {
-		p.perByte = 1 / p.goodput(min(fastest, 1/p.transit.least))
+		assumed := fastest
+		if s.spreads && p.speedsKnown() { // the measured paths are shared with other sessions, and say little about this one
+			assumed = float64(p.speed())
+		}
+		p.perByte = 1 / p.goodput(min(assumed, 1/p.transit.least))
 	}
 	s.fast = newFastCarriers(s.carriers)
 	s.margin = min(spillBytes/probeLimit, spillBytes*s.fast.leastPrice)

@@ -114,6 +114,20 @@ func (p *Path) Paused() { p.rate.paused = !p.rate.skipped && !p.lossy() }
 // but is no evidence against the path.
 func (p *Path) ProcessPaused() { p.rate.processPaused = true }
 
+// ForgetLimits turns the carriers' capacities into lower bounds, and their round trips into upper ones, because other traffic has
+// left their links.
+func (s *Scheduler) ForgetLimits() {
+	for _, p := range s.carriers {
+		r := &p.rate
+		r.limit, r.probed, r.latest, r.paused = false, false, 0, p.acked < p.mark
+		r.busy, r.bytes, r.area = 0, 0, 0
+		p.sustained, p.late = sustainedRate{}, lateness{}
+		p.transit.least, p.transit.previous = 0, 0
+		p.rtt.outdated = true
+	}
+	s.priceBytes()
+}
+
 // skipPause restarts the measurements at the Ack that ends a pause, with so many bytes still in flight.
 func (p *Path) skipPause(now time.Duration, inFlight uint64) {
 	r := &p.rate

@@ -32,6 +32,10 @@ type Path struct {
 	Stall Stall
 	// AnswerDue is another input. Until then, a path that is not Answering may only be busy or distant.
 	AnswerDue time.Duration
+	// Speeds is another: those of the local NIC and the peer's, in bytes per second, or 0 if unknown.
+	Speeds [2]uint64
+	// So is PeerWidth, the peer's result of Width.
+	PeerWidth Width
 
 	s         *Scheduler
 	backlog   func() uint64
@@ -63,6 +67,9 @@ type Path struct {
 	rival     bool // it is up, and its role lets it carry data now
 	eligible  bool
 	carries   bool
+	choice    int // its place in the order of preference
+	width     Width
+	wonDraw   bool // it has become the home because of that
 	weight    float64
 	perByte   float64 // seconds
 	delay     float64 // seconds that its latency, risk and lateness cost, relative to the nearest carrier
@@ -115,6 +122,7 @@ func (p *Path) Reset() {
 	p.rate, p.rtt, p.loss, p.probe = rateEstimate{}, rttEstimate{}, lossEstimate{}, prober{}
 	p.transit, p.evidence, p.degraded, p.outbound = transitEstimate{}, evidence{}, judgment{}, 0
 	p.sustained, p.late = sustainedRate{}, lateness{}
+	p.Speeds, p.PeerWidth = [2]uint64{}, Ungraded
 	p.delivered, p.provenAt = 0, p.provenAt-min(p.provenAt, p.delivered)
 	p.trial = probation{open: p.trial.open} // this ends a probation, which still has to be announced
 }

@@ -30,6 +30,8 @@ const (
 	refreshPart  = 8
 	maxCalm      = 5
 	retryEvery   = 4 * time.Second
+	// A path that is idle for one session carries the data of others. So a node's busy sessions divide that part, up to maxSharers.
+	maxSharers = 16
 	// maxRatePause bounds the pause that a path's own rate imposes, or the slowest paths would be the last to be measured again.
 	maxRatePause = retryEvery / 2
 	// standbyEvery is how often a standby is probed while the active paths are slow or lossy, and a degraded path while there is no
@@ -44,6 +46,7 @@ type prober struct {
 	calm    int  // trains in a row that have found nothing wrong
 	round   int
 	sentAt  time.Duration
+	firstAt time.Duration         // when the first train is due; 0: it is not wanted yet
 	base    time.Duration         // the quickest plain round
 	recent  [proofs]time.Duration // the latest full-size rounds, of which a train has at least as many
 	ahead   uint64                // bytes that the latest probe has followed
@@ -71,7 +74,7 @@ func (p *Path) needsTrain(now time.Duration) bool {
 	}
 	idle := p.backlog() < idleBacklog
 	if p.needsFirstTrain(idle) {
-		return true
+		return p.hasTurn(now)
 	}
 	if !idle {
 		return false
@@ -86,9 +89,26 @@ func (p *Path) needsTrain(now time.Duration) bool {
 func (p *Path) needsFirstTrain(idle bool) bool {
 	unmeasured := p.probe.round == 0 && (idle || !p.rate.limit)
 	competes := p.rival && p.s.rivals > 1
-	affordable := p.s.sent >= refreshPart*proofs*ProbeSize
-	return unmeasured && competes && affordable && p.rtt.value < nearRoundTrip
+	affordable := uint64(refreshPart * proofs * ProbeSize)
+	if p.speedsKnown() { // the choice of a home does not wait for it
+		affordable *= p.s.sharers()
+	}
+	return unmeasured && competes && p.s.sent >= affordable && p.rtt.value < nearRoundTrip
 }
+
+// hasTurn reports whether the first train may start. Sessions that began together would otherwise measure each other's probes.
+func (p *Path) hasTurn(now time.Duration) bool {
+	r := &p.probe
+	if r.firstAt == 0 {
+		r.firstAt = now + time.Duration(p.s.turn*(plainRounds+trainRounds))*p.rtt.value
+	}
+	if now < r.firstAt {
+		p.s.reviewBy(r.firstAt)
+	}
+	return now >= r.firstAt
+}
+
+func (s *Scheduler) sharers() uint64 { return uint64(min(max(s.busy, 1), maxSharers)) }
 
 // stale reports whether the session's traffic may gain from a train on this idle path, age after its last measurement.
 func (p *Path) stale(age time.Duration) bool {
@@ -104,7 +124,7 @@ func (p *Path) stale(age time.Duration) bool {
 	if p.rate.limit {
 		pause = max(pause, scale(time.Second, min(float64(budget)/p.rate.value, maxRatePause.Seconds())))
 	}
-	refresh := age >= pause && s.sent-r.sent >= uint64(budget*(s.rivals-1))
+	refresh := age >= pause && s.sent-r.sent >= uint64(budget*(s.rivals-1))*s.sharers()
 	retry := !p.carries && p.Stall == Answering && age >= retryEvery // a stalled path only awaits the answer to a roll call
 	return s.rivals > 1 && (refresh || retry)
 }

@@ -24,17 +24,24 @@ const (
 
 // rttEstimate is the round-trip time without queues: any ping can lower it, and only several under light load can raise it.
 type rttEstimate struct {
-	value   time.Duration // the least of recent; 0: unknown
-	typical time.Duration // their median
-	noise   float64       // seconds by which they may be wrong
-	recent  [recentPings]time.Duration
-	count   int
-	load    uint64 // beside the latest of recent
+	value    time.Duration // the least of recent; 0: unknown
+	typical  time.Duration // their median
+	noise    float64       // seconds by which they may be wrong
+	recent   [recentPings]time.Duration
+	count    int
+	load     uint64 // beside the latest of recent
+	outdated bool   // the next ping bounds all of recent
 }
 
 // Pinged records the round-trip time of a ping that shared the path with load bytes, in either direction.
 func (p *Path) Pinged(rtt time.Duration, load uint64) {
 	r := &p.rtt
+	if r.outdated {
+		for i := range r.recent {
+			r.recent[i] = min(r.recent[i], max(rtt, 1))
+		}
+		r.outdated = false
+	}
 	if load > lightLoad && r.count > 0 && rtt >= r.typical {
 		return
 	}

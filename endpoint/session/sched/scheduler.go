@@ -6,13 +6,6 @@ import (
 	"time"
 )
 
-const (
-	// rttSlack is the noise that is assumed while the home path has had only a few pings.
-	rttSlack = 5 * time.Millisecond
-	// A ping may wait behind a light load on each of its pingLegs, out and back, and would do so on any path that took that load.
-	pingLegs = 2
-)
-
 // Scheduler holds the paths of one session. The zero value has none.
 type Scheduler struct {
 	paths    []*Path
@@ -28,11 +21,16 @@ type Scheduler struct {
 	next     time.Duration
 	fast     fastCarriers
 
-	home     *Path
-	peerHome *Path
-	margin   float64 // seconds that small traffic must gain to leave its path
-	last     *Path   // of the latest operation
-	run      int     // bytes that may follow it there without a comparison
+	home       *Path
+	peerHome   *Path
+	left       *Path // the home before a draw; the peer is not followed back there
+	turn, busy int   // see Deal
+	spreads    bool  // it has had a turn other than 0
+	dealt      deal
+
+	margin float64 // seconds that small traffic must gain to leave its path
+	last   *Path   // of the latest operation
+	run    int     // bytes that may follow it there without a comparison
 }
 
 // Add returns a new path. backlog returns the bytes that are queued or in flight on it.
@@ -41,12 +39,6 @@ func (s *Scheduler) Add(id int, backlog func() uint64) *Path {
 	s.paths = append(s.paths, p)
 	return p
 }
-
-// Home returns the path for small traffic, or nil if there is no carrier.
-func (s *Scheduler) Home() *Path { return s.home }
-
-// Follow makes the peer's home path ours unless it is worse, so that replies carry acknowledgements. Only one end may call it.
-func (s *Scheduler) Follow(p *Path) { s.peerHome = p }
 
 // Deadline returns when Review must be called at the latest, or 0.
 func (s *Scheduler) Deadline() time.Duration { return s.next }
@@ -61,6 +53,7 @@ func (s *Scheduler) Review(now time.Duration, waiting uint64) (changed bool) {
 	s.judgeTakeover(now)
 	s.shortenProbation(now)
 	s.selectRole(now)
+	s.orderCarriers()
 	s.dropStalled(now)
 	s.priceBytes()
 	s.chooseLead(elapsed)
@@ -188,32 +181,4 @@ func (s *Scheduler) weigh(now time.Duration) (changed bool) {
 		}
 	}
 	return changed
-}
-
-func (s *Scheduler) chooseHome() {
-	if s.home != nil && !s.home.carries {
-		s.home = nil
-	}
-	if p := s.peerHome; p != nil && p.weight == 1 {
-		s.home = p
-	}
-	s.peerHome = nil
-	for _, p := range s.carriers {
-		if p.weight == 1 && (s.home == nil || p.quickerThan(s.home)) {
-			s.home = p
-		}
-	}
-}
-
-// quickerThan reports whether p would clearly answer q's requests sooner than q does.
-func (p *Path) quickerThan(q *Path) bool {
-	clearly := p.latency() * (clearGain - 1)
-	noise := min(clearly+rttNoise.Seconds(), p.latency()*(tolerance-1)+p.rtt.noise+q.rtt.noise)
-	if q.rtt.count < len(q.rtt.recent) {
-		noise = clearly + rttSlack.Seconds()
-	}
-	here := p.latency() + p.risk + noise + float64(pingLegs*q.rtt.load)*p.perByte
-	gain := min(p.s.demand.peak, lightLoad) * (q.transit.least - transitError*p.transit.most) // from a far higher capacity
-	wider := p.transit.most > 0 && gain > max(p.latency()*tolerance+p.risk-q.rtt.value.Seconds(), 0)
-	return p.rtt.count > 0 && (wider || here < q.latency()-(q.rtt.typical-q.rtt.value).Seconds()+q.risk)
 }
