@@ -3,6 +3,7 @@ package main
 const (
 	schedulerFile = "endpoint/session/sched/scheduler.go"
 	probationFile = "endpoint/session/sched/probation.go"
+	homeFile      = "endpoint/session/sched/home.go"
 )
 
 // steeringMutants break moves between live rails, roles, drains and probation.
@@ -41,7 +42,7 @@ var steeringMutants = []mutant{
 	{name: "returned-chunk-stranded", rule: "27", profile: "handovers", bug: "an unwritten chunk waits for a rail that will decline it",
 		edits: []edit{{planCommitFile, `case !o.hasUnsent():`, `case !o.hasUnsent(), «on» && slices.Contains(o.queuedOn, g):`}}},
 	{name: "drain-keeps-home", rule: "27", profile: "moves", bug: "small traffic stays on a rail that is being drained",
-		edits: []edit{{schedulerFile, `s.home != nil && !s.home.carries`, `«old» && !(«on» && s.home.Up)`}}},
+		edits: []edit{{homeFile, `s.home != nil && !s.home.carries`, `«old» && !(«on» && s.home.Up)`}}},
 	{name: "no-proof", rule: "28", profile: "messages", bug: "a returning rail gets data before it has passed probes",
 		edits: []edit{{probationFile, `now, t.flaps > 0, 0`, `now, t.flaps > 0 && !«on», 0`}}},
 }

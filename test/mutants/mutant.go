@@ -35,5 +35,6 @@ func mutants() []mutant {
 	return slices.Concat(presenceMutants, lastCallMutants, decodeAckMutants,
 		countMutants, retireMutants, orderMutants, cancelMutants, memoryMutants, getMutants, healthMutants,
 		latenessMutants, oneSidedMutants, epochMutants, sumMutants, vectorMutants, faultMutants, steeringMutants, railsetMutants,
-		outcomeMutants, probationMutants, trafficMutants, groupMutants, recallMutants, silenceMutants, sharingMutants, clusterMutants)
+		outcomeMutants, probationMutants, trafficMutants, groupMutants, recallMutants, silenceMutants, sharingMutants, clusterMutants,
+		hostMutants)
 }

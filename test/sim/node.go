@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"railyard/endpoint/session"
+	"railyard/endpoint/session/share"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -21,6 +22,7 @@ type Node struct {
 	born        time.Duration
 	skew        time.Duration // what its clock has leapt
 	regions     *rma.Table
+	host        share.Host
 	peers       []*peer // by the other node's id; nil for itself
 	dead        bool
 	// thaw is when the node runs again: until then its process is stopped. Its kernel goes on.

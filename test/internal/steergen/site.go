@@ -23,6 +23,7 @@ const (
 	Puts    Kind = "puts"    // Depth operations of Size bytes are always open
 	Gets    Kind = "gets"    // likewise
 	Calls   Kind = "calls"   // Depth callers each send Size bytes, and wait for a short reply
+	Replies Kind = "replies" // Depth callers each send a short request, and wait for a reply of Size bytes
 	Flood   Kind = "flood"   // Depth senders each send to an actor of their own as fast as they may
 	Bursts  Kind = "bursts"  // Depth messages go to one actor, which answers the last; then the sender pauses
 	Streams Kind = "streams" // Depth streams each have StreamWindow in flight, in puts that are released in order
@@ -40,10 +41,21 @@ type Load struct {
 	Size, Depth int
 	Peer        int
 	Back        bool
+	// Background marks puts and gets with rma.Background.
+	Background bool
+	// Pause is the time between two operations of a caller.
+	Pause time.Duration
 }
 
 func (l Load) String() string {
-	return fmt.Sprintf("%s %d x %d KiB %s %d", l.Kind, l.Depth, l.Size>>10, map[bool]string{false: "to", true: "from"}[l.Back], l.Peer)
+	text := fmt.Sprintf("%s %d x %d KiB %s %d", l.Kind, l.Depth, l.Size>>10, map[bool]string{false: "to", true: "from"}[l.Back], l.Peer)
+	if l.Background {
+		text += " in the background"
+	}
+	if l.Pause > 0 {
+		text += fmt.Sprint(" every ", l.Pause)
+	}
+	return text
 }
 
 // Window returns the most bytes that the load has in flight.
@@ -58,7 +70,7 @@ func (l Load) Window() float64 {
 	}
 }
 
-// Site is a hub and its peers, with a mix of loads between them. The hub opens the sessions, which all share its links.
+// Site is a hub and its peers, with a mix of loads between them. All sessions share the hub's links.
 type Site struct {
 	Seed  uint64
 	Name  string
@@ -73,6 +85,8 @@ type Site struct {
 	Idle time.Duration
 	// Cut is the index of a rail that is cut under load and later repaired, or -1.
 	Cut int
+	// HubAccepts has the peers open the sessions. With KnownSpeeds, the kernels know the rates of their NICs.
+	HubAccepts, KnownSpeeds bool
 }
 
 func (s Site) String() string {
@@ -87,7 +101,17 @@ func (s Site) String() string {
 		}
 		rails = append(rails, rail)
 	}
-	text := fmt.Sprintf("%s [%s] buffer %d MiB; %v", s.Name, strings.Join(rails, " "), s.Rails[0].SocketBuffer>>20, s.Loads)
+	shown := len(s.Loads)
+	if shown > 16 {
+		shown = 2
+	}
+	text := fmt.Sprintf("%s [%s] buffer %d MiB; %v", s.Name, strings.Join(rails, " "), s.Rails[0].SocketBuffer>>20, s.Loads[:shown])
+	if shown < len(s.Loads) {
+		text += fmt.Sprintf(" and %d more", len(s.Loads)-shown)
+	}
+	if s.KnownSpeeds {
+		text += "; known speeds"
+	}
 	if s.Poll > 0 {
 		text += fmt.Sprintf("; a call every %v%s", s.Poll, map[bool]string{true: " both ways"}[s.PollsBack])
 	}
@@ -237,7 +261,7 @@ func (d dice) load(s Site) Load {
 	switch l.Kind {
 	case Puts, Gets:
 		l.Size, l.Depth = 4<<10<<d.IntN(15), 1<<d.IntN(7)
-	case Calls:
+	case Calls, Replies:
 		l.Size, l.Depth = 1<<10<<d.IntN(8), 1<<d.IntN(7)
 	case Flood:
 		l.Size, l.Depth = oneOf(d, 1<<10, 4<<10, 16<<10, 16<<10, 30<<10), oneOf(d, 1, 1, 4, 16)

@@ -97,6 +97,7 @@ var table = []witness{
 	{"refreshPart", "1", sched, "TestProbesAreASmallPartOfLightTraffic"},
 	{"maxCalm", "0", sched, "TestProbesOfAHealthyIdlePathBecomeRare"},
 	{"retryEvery", "time.Hour", sched, "TestARepairShowsUnderLightTraffic"},
+	{"maxSharers", "1", sched, "TestBusySessionsDivideTheProbes"},
 	{"maxRatePause", "time.Hour", sched, "TestAVerySlowPathIsMeasuredAgainWithinSeconds"},
 	{"standbyEvery", "1000 * time.Hour", sched, "TestARepairShowsWithinAMinuteWithoutTraffic"},
 	// roundtrip.go
@@ -107,7 +108,7 @@ var table = []witness{
 	{"spreadFactor", "0", sched, "TestAPathIsFartherOnlyBeyondTheNoiseOfThePings"},
 	{"jitterPart", "1e9", sched, "TestAWriteShowsTheCapacityUnlessItsDelayHasAnotherCause"},
 	{"peerQueueBytes", "1 << 40", sched, "TestThePeersQueueDoesNotDriveRepliesOntoALossyPath"},
-	// scheduler.go
+	// home.go
 	{"rttSlack", "rttNoise", sched, "TestOneSlowFirstPingDoesNotMoveLightTraffic"},
 	{"pingLegs", "1", sched, "TestRequestsDoNotFleeFromTheDelayThatTheyCause"},
 }

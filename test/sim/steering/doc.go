@@ -9,6 +9,7 @@
 // With -networks wide, two hosts have 2 to 16 NICs, of one speed or of two, and 1, 2 or 8 large transfers open (wide.go). They are compared
 // with the ideal: each transfer takes as long as its bytes need on all NICs together, plus a round trip.
 // With -networks uneven, one transfer at a time has unequal, long or pausing paths, and is compared with the best one alone (uneven.go).
+// With -networks crowd, 2 to 200 peers share a hub's NICs: clients, or a reader beside background transfers. They have floors (crowd.go).
 //
 // The nodes are real sessions with the real scheduler and failure detector, on a virtual clock. Below them is a packet-level model of
 // Linux's TCP (tcp.go) and of queues (link.go). Handshakes, flow control above the session and the CPU are not modeled.
@@ -19,6 +20,7 @@
 //	go run ./test/sim steering -networks opposing               sites with bulk in both directions
 //	go run ./test/sim steering -networks shared                 racks and asymmetric lines
 //	go run ./test/sim steering -networks wide                   few open transfers on many NICs
+//	go run ./test/sim steering -networks crowd -against ''      a host with many peers
 //	go run ./test/sim steering -networks slow -load bulk        bulk on slow networks only
 //	go run ./test/sim steering -release v0.12.0 -against ''    judge an earlier release
 //

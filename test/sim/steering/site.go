@@ -10,6 +10,7 @@ import (
 	"railyard/internal/support/events"
 	"railyard/rma"
 	"railyard/test/internal/steergen"
+	"railyard/test/sim/internal/driver"
 	"railyard/wire"
 )
 
@@ -28,6 +29,8 @@ type site struct {
 	rested  []func()
 	// callers has the continuation of each caller, by the number in its request.
 	callers []func()
+	// replies has the size of the reply to each, if that is not short.
+	replies map[int]int
 	// latencies are those of the small calls beside the loads.
 	latencies []time.Duration
 }
@@ -44,6 +47,8 @@ type host struct {
 	// burstBytes their size.
 	received, burstBytes int
 	inBursts             time.Duration
+	// fetched counts the bytes of its gets that have completed. Small ones are copied on their way, so end.landed misses them.
+	fetched int
 	// calledAt is when its open small call began, or 0.
 	calledAt time.Duration
 }
@@ -57,13 +62,18 @@ const (
 
 func newSite(spec steergen.Site, pause time.Duration) *site {
 	w, source := siteNetwork(spec)
-	s := &site{world: w, pause: pause, resting: true}
+	s := &site{world: w, pause: pause, resting: true, replies: make(map[int]int)}
+	hubNode := new(driver.Node)
 	for range spec.Peers() {
-		hub, peer := s.newHost(true, source), s.newHost(false, source)
+		hub, peer := s.newHost(!spec.HubAccepts, source), s.newHost(spec.HubAccepts, source)
+		hubNode.Add(hub.Session)
+		new(driver.Node).Add(peer.Session)
+		hub.knowsSpeeds, peer.knowsSpeeds = spec.KnownSpeeds, spec.KnownSpeeds
 		hub.peer, peer.peer = peer, hub
 		s.hosts = append(s.hosts, hub, peer)
+		ends := [2]*end{hub.end, peer.end}
 		for i, p := range w.planes {
-			dial([2]*end{hub.end, peer.end}, wire.RailID(i), p)
+			dial(ends, wire.RailID(i), p)
 		}
 	}
 	for _, l := range spec.Loads {
@@ -139,18 +149,42 @@ func (h *host) run(l steergen.Load) {
 	}
 	for worker := range l.Depth {
 		switch l.Kind {
-		case steergen.Puts:
-			h.repeat(func(done func()) { h.start(session.Put, l.Size, done) })
-		case steergen.Gets:
-			h.repeat(func(done func()) { h.peer.start(session.Get, l.Size, done) })
-		case steergen.Calls:
-			h.repeat(h.caller("service", l.Size))
+		case steergen.Puts, steergen.Gets, steergen.Calls, steergen.Replies:
+			h.repeat(h.site.pausing(h.transfer(l), l.Pause))
 		case steergen.Flood:
 			h.flood(fmt.Sprint("sink", worker), l.Size)
 		default:
 			h.stream(l.Size)
 		}
 	}
+}
+
+// transfer returns one put, get or call of a load whose data flows from h.
+func (h *host) transfer(l steergen.Load) func(done func()) {
+	switch l.Kind {
+	case steergen.Puts:
+		return func(done func()) { h.startAs(session.Put, l, done) }
+	case steergen.Gets:
+		return func(done func()) {
+			h.peer.startAs(session.Get, l, func() {
+				h.peer.fetched += l.Size
+				done()
+			})
+		}
+	case steergen.Replies:
+		h.site.replies[len(h.site.callers)] = l.Size
+		return h.peer.caller("service", 100)
+	default:
+		return h.caller("service", l.Size)
+	}
+}
+
+// pausing returns an operation that is followed by a pause.
+func (s *site) pausing(operation func(done func()), pause time.Duration) func(done func()) {
+	if pause == 0 {
+		return operation
+	}
+	return func(done func()) { operation(func() { s.after(pause, done) }) }
 }
 
 // repeat runs one operation after the other.
@@ -161,8 +195,16 @@ func (h *host) repeat(operation func(done func())) {
 }
 
 func (h *host) start(kind session.OpKind, size int, done func()) {
+	h.startAs(kind, steergen.Load{Size: size}, done)
+}
+
+func (h *host) startAs(kind session.OpKind, l steergen.Load, done func()) {
 	key := h.peer.key
-	h.Start(h.clock.now, &session.Op{Kind: kind, Region: key.Region(), Token: key.Token(), Data: blank[:size], User: done})
+	o := &session.Op{Kind: kind, Region: key.Region(), Token: key.Token(), Data: blank[:l.Size], User: done}
+	if l.Background {
+		driver.MarkBackground(h.Session, o)
+	}
+	h.Start(h.clock.now, o)
 	h.carryOut()
 }
 
@@ -222,7 +264,8 @@ func (h *host) receive(payload []byte) {
 	switch payload[0] {
 	case request:
 		h.clock.after(wakeup, func() {
-			m := h.message("caller", []byte{reply, byte(caller), byte(caller >> 8)})
+			head := []byte{reply, byte(caller), byte(caller >> 8)}
+			m := h.sized("caller", head, max(h.site.replies[caller], len(head)))
 			m.System = !h.Room(len(m.Payload), 0) // replies have a reserve in a full window
 			check(h.Send(h.clock.now, m))
 			h.carryOut()

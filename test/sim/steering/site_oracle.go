@@ -1,6 +1,7 @@
 package steering
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -104,7 +105,7 @@ func playSite(spec steergen.Site, window time.Duration, verbose bool) (phases []
 
 func (s *site) resetCounters() {
 	for _, h := range s.hosts {
-		h.received, h.landed, h.burstBytes, h.inBursts = 0, 0, 0, 0
+		h.received, h.landed, h.fetched, h.burstBytes, h.inBursts = 0, 0, 0, 0, 0
 	}
 	s.latencies = nil
 }
@@ -117,7 +118,7 @@ func (s *site) outcome(window time.Duration) (o outcome) {
 	}
 	for i, h := range s.hosts {
 		to, way := h.peer, i%2
-		rate := float64(to.received+to.landed) / window.Seconds()
+		rate := float64(to.received+cmp.Or(to.landed, to.fetched)) / window.Seconds()
 		// Messages that arrived before the measurement, but out of order, could lift the rate above the capacity.
 		o.Rates[way] = min(o.Rates[way]+rate, capacity[way])
 		if to.inBursts > 0 {

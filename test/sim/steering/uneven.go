@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"railyard/endpoint/session"
 	"railyard/test/internal/steergen"
 )
 
@@ -20,18 +19,6 @@ func bestAlone(s steergen.Site) steergen.Site {
 	}
 	s.Rails = []steergen.Rail{slices.MinFunc(s.Rails, func(a, b steergen.Rail) int { return int(takes(a) - takes(b)) })}
 	return s
-}
-
-// transfer returns one put, get or call of a load whose data flows from h.
-func (h *host) transfer(l steergen.Load) func(done func()) {
-	switch l.Kind {
-	case steergen.Puts:
-		return func(done func()) { h.start(session.Put, l.Size, done) }
-	case steergen.Gets:
-		return func(done func()) { h.peer.start(session.Get, l.Size, done) }
-	default:
-		return h.caller("service", l.Size)
-	}
 }
 
 // playUneven measures a site of steergen.NewUnevenSite. Its rate leaves out the rests between two transfers, without which one pause would

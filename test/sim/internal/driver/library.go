@@ -5,6 +5,7 @@ import (
 
 	"railyard/endpoint/railset"
 	"railyard/endpoint/session"
+	"railyard/endpoint/session/share"
 	"railyard/rail"
 	"railyard/wire"
 	"railyard/wire/feature"
@@ -25,3 +26,15 @@ func AgreeOnAll(s *session.Session) {
 func (c *Conn) Vitals(now time.Duration, rails *railset.Snapshot) rail.Vitals {
 	return railset.VitalsOf(c.session, c.Gen, rails, now)
 }
+
+// Node is what the sessions of one host share.
+type Node struct{ host share.Host }
+
+// Add must precede the session's first lane.
+func (n *Node) Add(s *session.Session) { s.UseHost(&n.host) }
+
+// MarkBackground applies rma.Background.
+func MarkBackground(_ *session.Session, o *session.Op) { o.Background = true }
+
+// SetSpeed states the bytes per second of a connection's local NIC.
+func SetSpeed(terms *session.Terms, speed float64) { terms.Speed = uint64(speed) }

@@ -5,6 +5,7 @@ import (
 
 	"railyard/endpoint/session"
 	"railyard/internal/bridge/feature"
+	"railyard/internal/bridge/sessionapi"
 	"railyard/internal/steering/railset"
 	"railyard/internal/steering/vitals"
 	"railyard/rail"
@@ -25,3 +26,15 @@ func AgreeOnAll(s *session.Session) {
 func (c *Conn) Vitals(now time.Duration, rails *railset.Snapshot) rail.Vitals {
 	return vitals.Of(c.session, c.Gen, rails, now)
 }
+
+// Node is empty, because this release's sessions share nothing that steers them.
+type Node struct{}
+
+// Add does nothing.
+func (*Node) Add(*session.Session) {}
+
+// MarkBackground applies rma.Background.
+func MarkBackground(s *session.Session, o *session.Op) { sessionapi.Of(s).MarkBackground(o) }
+
+// SetSpeed does nothing, because this release ignores speeds.
+func SetSpeed(*session.Terms, float64) {}
