@@ -52,6 +52,9 @@ func (d *driver) callers() (func() error, error) {
 		if s.Spec.Pieces > 0 {
 			return drivePieces(d)
 		}
+		if err := d.rebuild(); err != nil {
+			return nil, err
+		}
 		return app.Accesses(s, func() app.Access {
 			peer := next().peer
 			call := peer.Put

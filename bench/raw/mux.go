@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
+	"strings"
 
 	"railyard/bench/internal/app"
 	"railyard/bench/internal/cell"
@@ -34,6 +35,9 @@ func serveCallers(s cell.Setup) (cell.Reach, error) {
 	if s.Spec.Pieces > 0 {
 		return servePieces(s)
 	}
+	if s.Spec.Mbit > 0 {
+		return serveDealt(s)
+	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err == nil {
 		l, err = app.WithTLS(s, l)
@@ -53,11 +57,23 @@ func serveCallers(s cell.Setup) (cell.Reach, error) {
 	return cell.Reach{Address: l.Addr().String()}, nil
 }
 
+// serveDealt listens on each NIC, for clients that are dealt evenly over them.
+func serveDealt(s cell.Setup) (cell.Reach, error) {
+	memory := cell.Touched(s.Spec.Region())
+	return serveOnEachNIC(s, func(conn net.Conn, _ int) error { return respond(conn, memory, s.Spec.Load == cell.Get) })
+}
+
 func driveCallers(s cell.Setup) (func() error, error) {
 	if s.Spec.Pieces > 0 {
 		return drivePieces(s)
 	}
-	connect := func() (net.Conn, error) { return app.Dial(s) }
+	addresses, dialed := strings.Split(s.Peer.Address, ","), 0
+	connect := func() (net.Conn, error) {
+		one := s
+		one.Peer.Address = addresses[dialed%len(addresses)]
+		dialed++
+		return app.Dial(one)
+	}
 	if s.Spec.Load == cell.Copy {
 		return app.Copy(s, connect)
 	}

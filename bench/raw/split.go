@@ -17,8 +17,15 @@ import (
 
 // serveSplit listens on each NIC, and returns all addresses, separated by commas.
 func serveSplit(s cell.Setup) (cell.Reach, error) {
-	var addresses []string
 	block := cell.Touched(s.Spec.Size)
+	return serveOnEachNIC(s, func(conn net.Conn, i int) error {
+		request, reply := exchange(s.Spec, block, i)
+		return answerParts(conn, request, reply)
+	})
+}
+
+func serveOnEachNIC(s cell.Setup, handle func(conn net.Conn, nic int) error) (cell.Reach, error) {
+	var addresses []string
 	for i := range s.Spec.Rails {
 		config := net.ListenConfig{Control: app.PreferCubic}
 		config.SetMultipathTCP(false)
@@ -27,8 +34,7 @@ func serveSplit(s cell.Setup) (cell.Reach, error) {
 			return cell.Reach{}, fmt.Errorf("a port on NIC %d: %w", i, err)
 		}
 		addresses = append(addresses, l.Addr().String())
-		request, reply := exchange(s.Spec, block, i)
-		go app.Serve(s, l, func(conn net.Conn) error { return answerParts(conn, request, reply) })
+		go app.Serve(s, l, func(conn net.Conn) error { return handle(conn, i) })
 	}
 	return cell.Reach{Address: strings.Join(addresses, ",")}, nil
 }

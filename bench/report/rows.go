@@ -96,7 +96,7 @@ func rows() []bars.Row {
 	return slices.Concat(applicationRows(), part("application", loneCallerRows()), part("streams", streamRows()),
 		part("reference", referenceRows()), part("server", serverRows()), part("transport", transportRows()),
 		part("pieces", pieceRows()), part("tls", tlsRows()), part("perf", perfRows()), part("figures", figureRows()),
-		part("wide", wideRows()))
+		part("wide", wideRows()), part("peers", peerRows()))
 }
 
 func applicationRows() (list []bars.Row) {

@@ -260,6 +260,8 @@ func sleep(ctx context.Context, d time.Duration) error {
 // streams or connections.
 func (c Cell) warmUp() time.Duration {
 	switch s := c.Spec; {
+	case s.Warm > 0:
+		return s.Warm
 	case s.Load == Ask, s.Load == Spray, s.Load == Copy && s.Callers > 1, s.Load == Call, s.Clients > 0:
 		return min(2*c.Time, 3*warmest)
 	case s.TakesTurns():

@@ -65,6 +65,10 @@ type Spec struct {
 
 	// Clients is over how many nodes, or connections, the callers are spread. 0 means one.
 	Clients int `json:"clients,omitempty"`
+	// Rebuilders are further nodes that do the callers' puts or gets in the background, in blocks of Beside.
+	Rebuilders int `json:"rebuilders,omitempty"`
+	// Warm, if not 0, is for how long the load runs before it is measured.
+	Warm time.Duration `json:"warm,omitempty"`
 	// Pause is the mean time between a caller's requests.
 	Pause time.Duration `json:"pause,omitempty"`
 	// Deadline, if not 0, gives each call of the load Call a context of its own with that timeout.
@@ -119,7 +123,8 @@ func (s Spec) String() string {
 		format string
 	}{{s.Window, ", window %d"}, {s.Senders, ", %d senders"}, {s.Rails, ", rails %d"}, {s.Procs, ", GOMAXPROCS %d"},
 		{s.Callers, ", %d callers"}, {s.Crowd, ", %d nodes idle"}, {s.Regions, ", %d regions"}, {s.Targets, targets},
-		{s.Pieces, ", %d pieces"}, {s.Clients, ", %d clients"}, {s.Mbit, ", %d Mbit"}, {s.SlowMbit, " and %d"}} {
+		{s.Pieces, ", %d pieces"}, {s.Clients, ", %d clients"}, {s.Rebuilders, ", %d rebuilders"},
+		{s.Mbit, ", %d Mbit"}, {s.SlowMbit, " and %d"}} {
 		if part.n > 0 {
 			fmt.Fprintf(&b, part.format, part.n)
 		}
