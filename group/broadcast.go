@@ -11,7 +11,6 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
-	"railyard/actors"
 	"railyard/rma"
 )
 
@@ -139,50 +138,6 @@ func (in *incarnation) silentFor(limit time.Duration) bool {
 		in.received, in.heard = received, time.Now()
 	}
 	return time.Since(in.heard) > limit+2*in.roundTrip
-}
-
-// snapshot copies the caller's message and memory, and returns the size of the latter. Members read only this copy.
-func (g *Group) snapshot(ctx context.Context, p *publication, message any, refs []rma.Ref) (size int, err error) {
-	if message != nil {
-		if p.tail, err = g.node.Encode(message); err != nil {
-			return 0, err
-		}
-	}
-	p.offer = request{Op: opOffer, MessageSize: len(p.tail)}
-	for _, ref := range refs {
-		p.offer.Sizes = append(p.offer.Sizes, ref.Len())
-	}
-	offsets, size, err := layout(p.offer.Sizes)
-	if err != nil {
-		return 0, err
-	}
-	fill := func(memory []byte) error {
-		for i, ref := range refs {
-			if err := g.node.Get(ctx, ref, 0, memory[offsets[i]:][:p.offer.Sizes[i]]); err != nil {
-				return fmt.Errorf("reading ref %d: %w", i, err)
-			}
-		}
-		return ctx.Err()
-	}
-	if size <= maxInline {
-		p.tail = append(p.tail, make([]byte, size)...)
-		return size, fill(p.tail[p.offer.MessageSize:])
-	}
-	pool, err := g.node.NewPool(actors.PoolConfig{Limit: size})
-	if err != nil {
-		return 0, err
-	}
-	defer pool.Close() // it lasts as long as its buffer
-	buffer, err := pool.Lease(ctx, size, rma.RemoteRead)
-	if err != nil {
-		return 0, err
-	}
-	p.offer.Origin = buffer.Ref()
-	context.AfterFunc(p.ctx, func() {
-		p.deliveries.Wait()
-		releaseAfterReads(g.node, buffer, p.readers, p.offer.Version)
-	})
-	return size, buffer.Use(fill)
 }
 
 // publish makes p the current version.

@@ -18,8 +18,8 @@
 //
 // # Limits
 //
-//   - The owner's node keeps up to four copies of broadcast data, on top of its MaxMemory: the current version, the next one, and two older
-//     ones that slow members are still fetching.
+//   - The owner's node keeps memory for two copies of broadcast data, on top of its MaxMemory, and for up to two more while slow members
+//     are still fetching older versions.
 //   - A Store must fit two versions, or three if their sizes vary. Add one for each further member on the same node that may be busy when a
 //     broadcast arrives.
 //   - If a store has no space for a new version for a second, the member does not get that version. A member that is still starting is then

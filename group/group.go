@@ -86,6 +86,7 @@ type Group struct {
 	work         sync.WaitGroup // the goroutines of the ranks and the finder
 	done         chan struct{}
 	broadcasting chan struct{} // holds a token during each broadcast
+	copies       copies
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
@@ -126,6 +127,7 @@ func Start(node *actors.Node, cfg Config) (*Group, error) {
 		await(g.ctx, node.Done(), nil)
 		g.end(fmt.Errorf("%w: %w", ErrStopped, rma.ErrShutdown)) // unless it has ended already; afterwards no work is added
 		g.work.Wait()
+		g.copies.recycle(nil)
 		close(g.done)
 	}()
 	for _, address := range cfg.Addresses {
