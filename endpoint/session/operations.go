@@ -134,8 +134,12 @@ func (t *operations) offer(o *Op) {
 		}
 		return
 	}
-	for _, p := range t.s.lanes.carriers() { // the first to get it take its parts, if it has few
-		t.s.lanes.generationOf(p).offer(o)
+	carriers, first := t.s.lanes.carriers(), 0
+	if !t.s.cpu.limits() {
+		first = t.s.lanes.sched.Advance((o.outboundSize() + t.s.cfg.MinChunk - 1) / t.s.cfg.MinChunk)
+	}
+	for i := range carriers { // the first to get it take its parts, if it has few
+		t.s.lanes.generationOf(carriers[(first+i)%len(carriers)]).offer(o)
 	}
 }
 

@@ -38,6 +38,17 @@ func (s *Scheduler) Deal(turn, busy int) {
 // Carriers returns the paths that take application data, in the order of preference. The result is valid until the next Review.
 func (s *Scheduler) Carriers() []*Path { return s.carriers }
 
+// Advance returns the index of the carrier at which an operation of so many parts begins. One with few parts takes only the first
+// carriers, and the deal is too coarse to spread such a load. So a session that shares its NICs goes round the order of preference.
+func (s *Scheduler) Advance(parts int) (first int) {
+	if !s.spreads || parts >= len(s.carriers) {
+		return 0
+	}
+	first = s.nextPart % len(s.carriers)
+	s.nextPart = first + parts
+	return first
+}
+
 // orderCarriers sorts the carriers by preference. Sessions with the same first choice differ in their second.
 func (s *Scheduler) orderCarriers() {
 	if !s.spreads {

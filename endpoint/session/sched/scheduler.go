@@ -25,6 +25,7 @@ type Scheduler struct {
 	peerHome   *Path
 	left       *Path // the home before a draw; the peer is not followed back there
 	turn, busy int   // see Deal
+	nextPart   int   // see Advance
 	spreads    bool  // it has had a turn other than 0
 	dealt      deal
 
