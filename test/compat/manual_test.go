@@ -209,18 +209,10 @@ func TestInstallAndRunTheCache(t *testing.T) {
 	require.Regexp(t, `(?s)cutting the second rail.*killing the member.*passed: `, out)
 }
 
-// unlogged stands in for the guard that logs the panic of a member's producer.
-const unlogged = `package callback
-type Panic struct{ error; Value any }
-func Run(_ any, _ string, f func()) error { f(); return nil }`
-
-// Package group is copied too, which shows that it needs only exported names, apart from that guard.
 func TestInstallAndRunTheWeights(t *testing.T) {
 	u := &user{t: t, dir: t.TempDir()}
-	out := u.sh(fmt.Sprintf(`cp %[1]q/examples/weights/*.go .; mkdir group; cp %[1]q/group/*.go group; rm *_test.go group/*_test.go
-		mkdir callback; echo '%[2]s' >callback/callback.go
-		sed -i 's|"railyard/group"|"weights/group"|; s|"railyard/internal/protoactor/callback"|"weights/callback"|' *.go group/*.go
-		go mod init weights; go mod edit -require railyard@v0.0.0 -replace railyard=%[1]q; go mod tidy; go run .`, current.dir, unlogged))
+	out := u.sh(fmt.Sprintf(`cp %[1]q/examples/weights/*.go .; rm *_test.go
+		go mod init weights; go mod edit -require railyard@v0.0.0 -replace railyard=%[1]q; go mod tidy; go run .`, current.dir))
 	t.Log(out)
 	require.Regexp(t, `(?s)cutting the second rail.*rank 2 is back.*killing.*rank 1 is back.*passed: `, out)
 }

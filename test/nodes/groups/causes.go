@@ -20,13 +20,13 @@ type causes struct {
 }
 
 // keep keeps a member's version beyond the next one, if that fault is active.
-func (c *causes) keep(v *group.Version) {
+func (c *causes) keep(v *group.Version, keep keeper) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.keeping.Load() {
 		return
 	}
-	if release, err := v.Keep(); err == nil {
+	if release, err := keep(); err == nil {
 		c.releases = append(c.releases, release)
 	}
 }
@@ -46,7 +46,7 @@ func (c *causes) removeCauses() {
 
 // fillStore leases most of the free memory of a node's store.
 func (w *world) fillStore(node int) {
-	pool, err := w.store.Pool(w.Node(node).Node)
+	pool, err := w.stores[node].Pool(w.Node(node).Node)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Millisecond)
 	defer cancel()
 	for err == nil {

@@ -120,7 +120,7 @@ func (w *world) surplus(size int) string {
 		if w.dead[node] {
 			continue
 		}
-		pool, err := w.store.Pool(w.Node(node).Node)
+		pool, err := w.stores[node].Pool(w.Node(node).Node)
 		w.check(err == nil, "the pool of node %d: %v", node, err)
 		stats, copies := pool.Stats(), 1
 		if size <= inline {

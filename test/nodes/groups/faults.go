@@ -67,7 +67,7 @@ type world struct {
 	fail      func(problem string)
 	nodes     int
 	rate      int
-	store     *group.Store
+	stores    []store // by node
 	finder    *finder // nil if the group has a fixed list
 	rails     [][]int // the rails that each node uses since its last start
 	g         *group.Group
@@ -90,7 +90,7 @@ func (w *world) check(ok bool, format string, args ...any) {
 func runSeed(t *testing.T, seed uint64, fail func(problem, trace string)) {
 	bubble.Test(t, func(t *testing.T) {
 		w := &world{rand: rand.New(rand.NewPCG(seed, 0)), log: new(traceLog), causes: new(causes), dead: make(map[int]bool),
-			members: newLedger(), store: group.NewStore(actors.PoolConfig{Limit: poolLimit})}
+			members: newLedger()}
 		w.fail = func(problem string) { fail(problem, w.log.String()) }
 		w.startNodes(t)
 		if w.rand.IntN(6) == 0 {
@@ -113,14 +113,31 @@ func runSeed(t *testing.T, seed uint64, fail func(problem, trace string)) {
 func (w *world) startNodes(t *testing.T) {
 	w.nodes, w.rate = 4+w.rand.IntN(2), 100_000<<w.rand.IntN(4)
 	w.rails = slices.Repeat([][]int{{0, 1}}, w.nodes)
-	kinds := map[string]*actor.Props{"worker": w.store.Kind(actor.PropsFromProducer(func() actor.Actor { return &member{world: w} }))}
+	own := group.NewStore(actors.PoolConfig{Limit: poolLimit})
+	w.stores = slices.Repeat([]store{own}, w.nodes)
+	for node := 1; node < w.nodes && otherStore != nil; node++ {
+		if w.rand.IntN(2) == 0 {
+			w.stores[node] = otherStore()
+		}
+	}
+	props := actor.PropsFromProducer(func() actor.Actor { return &member{world: w} })
 	w.Cluster = actorstest.New(logged{t, w.log}, w.nodes, actorstest.Rails(4),
 		actorstest.Links(time.Duration(1+w.rand.IntN(3000))*time.Microsecond, 0),
 		actorstest.Configure(func(i int, c *actors.Config) {
-			c.Kinds, c.OutageLimit, c.Rails = kinds, outageLimit, []rail.Binding{c.Rails[w.rails[i][0]], c.Rails[w.rails[i][1]]}
+			c.Kinds = map[string]*actor.Props{"worker": w.stores[i].Kind(props)}
+			c.OutageLimit, c.Rails = outageLimit, []rail.Binding{c.Rails[w.rails[i][0]], c.Rails[w.rails[i][1]]}
 		}))
 	for i := range w.nodes {
 		w.Limit(i, w.rate, w.rate)
+	}
+}
+
+// separateMembers leaves each node only its links to the owner.
+func (w *world) separateMembers() {
+	for a := 1; a < w.nodes; a++ {
+		for b := 1; b < a; b++ {
+			w.Separate(a, b)
+		}
 	}
 }
 
@@ -255,6 +272,7 @@ func (w *world) fault() {
 		{"panic", func() { toMember("panic") }},
 		{"exit", func() { toMember("exit") }},
 		{"stuck member", func() { toMember("sleep") }},
+		{"star", w.separateMembers},
 		{"slow start", func() { w.slowStart.Store(true); toMember("exit") }},
 		{"dependency away", func() { w.dependencyAway.Store(true); toMember("panic") }},
 		{"kept versions", func() { w.keeping.Store(true) }},
@@ -430,7 +448,7 @@ func (w *world) end() {
 	w.members.checkEnd(w)
 	for i := range w.nodes {
 		if !w.dead[i] {
-			pool, err := w.store.Pool(w.Node(i).Node)
+			pool, err := w.stores[i].Pool(w.Node(i).Node)
 			w.check(err == nil && pool.Stats().Used == 0, "the pool of node %d is not empty after: %s", i, way)
 		}
 	}

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 
+	"railyard/internal/support/seeds"
 	"railyard/internal/support/testenv"
 )
 
@@ -18,7 +20,7 @@ func TestSeeds(t *testing.T) {
 // In virtual time the load of the machine does not matter.
 func TestSpeed(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)
-	l := links{32 << 20, labRate / 2, labRoundTrip}
+	l := links{32 << 20, labRate / 2, labRoundTrip, 2}
 	one := l.oneGet(t)
 	for _, c := range speedChecks {
 		if c.name == "8" || c.name == "8-slow" || c.name == "8-killed" {
@@ -31,4 +33,9 @@ func TestSpeed(t *testing.T) {
 			assert.True(t, ok, "%s: %.2f", s.name, ratios)
 		}
 	}
+}
+
+func TestSmallBroadcastsFillManyNICs(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
+	checkWide(t, regexp.MustCompile("^small$"), &seeds.Range{From: 1, Count: 3})
 }

@@ -1,6 +1,8 @@
 // Command groups runs package group on real nodes in virtual time.
 //
 //	go run ./test/nodes/groups --seeds 2000      random calls and broadcasts under cuts, kills, restarts, partitions and cancels
+//	go run ./test/nodes/groups --beside v0.12.0  the same in groups of mixed releases
+//	go run ./test/nodes/groups --wide . --seeds 5  broadcasts on eight NICs of 25 Gbit/s, against the ideal
 //	go run ./test/nodes/groups --speed .         the broadcasts whose names match, against one get; 100 members take 7 GB
 //
 // A seed fixes the faults and the calls, but not the order in which goroutines run. If a check fails, it therefore prints the
@@ -27,11 +29,20 @@ func main() {
 	speed := flag.String("speed", "", "run no seeds, but the speed checks that match this regular expression")
 	size := flag.Int("size", 64<<20, "the bytes of a speed check's broadcast")
 	roundTrip := flag.Duration("rtt", labRoundTrip, "the round trip of a speed check's links")
+	wide := flag.String("wide", "", "instead, draw a broadcast on eight fast NICs from each seed, for the rows that match this regular expression")
+	beside := flag.String("beside", "", "mix in the members and owners of this release")
 	testing.Init()
 	flag.Parse()
 	pattern, err := regexp.Compile(*speed)
-	if err != nil || flag.NArg() > 0 || *size < 1 {
+	rows, errRows := regexp.Compile(*wide)
+	if err != nil || errRows != nil || flag.NArg() > 0 || *size < 1 {
 		log.Fatal("groups: invalid arguments; see --help")
+	}
+	if *beside != "" {
+		if err := runMixed(*beside, append(os.Args[1:], "--beside=")); err != nil {
+			log.Fatal("groups: ", err)
+		}
+		return
 	}
 	run := func(t *testing.T) {
 		debug.SetGCPercent(600) // a seed keeps little, but allocates 60 MB
@@ -45,6 +56,9 @@ func main() {
 		}
 		fmt.Printf("%d seeds passed: %s\n", count, coverage.String())
 	}
+	if *wide != "" {
+		run = func(t *testing.T) { checkWide(t, rows, &chosen) }
+	}
 	if *speed != "" {
 		run = func(t *testing.T) {
 			report := func(name string, ok bool, text string) {
@@ -52,7 +66,7 @@ func main() {
 					t.Fail()
 				}
 			}
-			l := links{*size, labRate, *roundTrip}
+			l := links{*size, labRate, *roundTrip, 2}
 			oneGet := sync.OnceValue(func() time.Duration { return l.oneGet(t) })
 			for _, c := range speedChecks {
 				if pattern.MatchString(c.name) {

@@ -69,7 +69,8 @@ func (m *member) verify() {
 
 // Receive implements actor.Actor.
 func (m *member) Receive(c actor.Context) {
-	switch message := c.Message().(type) {
+	received, keep := translate(c.Message())
+	switch message := received.(type) {
 	case *actor.Started:
 		if m.slowStart.Load() {
 			m.members.setStarting(c.Self(), actors.NodeOf(c))
@@ -93,7 +94,7 @@ func (m *member) Receive(c actor.Context) {
 		}
 		m.version = message
 		m.verify()
-		m.keep(message)
+		m.keep(message, keep)
 		m.members.ran(contentOf(message).id, m.rank)
 	case []byte:
 		m.serve(c, message)

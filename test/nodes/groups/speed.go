@@ -28,6 +28,7 @@ const (
 type links struct {
 	size, rate int
 	roundTrip  time.Duration
+	nics       int
 }
 
 // speedCheck is one broadcast from node 0 to the others. The fault hits each victim after a share of the time of one get, and the time
@@ -87,7 +88,7 @@ var speedChecks = []speedCheck{
 
 // cluster returns limited nodes, and a Ref to the data on the first.
 func (l links) cluster(t *testing.T, nodes int, kinds map[string]*actor.Props) (*actorstest.Cluster, rma.Ref) {
-	c := actorstest.New(t, nodes, actorstest.Links(l.roundTrip/2, 0),
+	c := actorstest.New(t, nodes, actorstest.Rails(l.nics), actorstest.Links(l.roundTrip/2, 0),
 		actorstest.Configure(func(_ int, cfg *actors.Config) { cfg.Kinds, cfg.Logger = kinds, zap.NewNop() }))
 	for i := range nodes {
 		c.Limit(i, l.rate, l.rate)
@@ -130,6 +131,13 @@ func (l links) broadcast(t *testing.T, check speedCheck, one time.Duration, vers
 		g, err := group.Start(c.Node(0).Node, cfg)
 		require.NoError(t, err)
 		require.NoError(t, g.Wait(t.Context(), check.members))
+		first := uint64(1)
+		if l.nics > 2 { // so many rails take longer to connect than such a broadcast does
+			meeting, err := ref.Slice(0, min(l.size, 4<<20))
+			require.NoError(t, err)
+			require.NoError(t, g.Broadcast(t.Context(), everybody(check.members), meeting))
+			first++
+		}
 		time.Sleep(time.Second)
 		time.AfterFunc(time.Duration(check.after*float64(one)), func() {
 			for _, victim := range check.victims {
@@ -144,7 +152,7 @@ func (l links) broadcast(t *testing.T, check speedCheck, one time.Duration, vers
 			for missing := check.members - len(check.victims); missing > 0 && ctx.Err() == nil; {
 				select {
 				case number := <-healthy:
-					missing -= int(number / (version + 1))
+					missing -= int(number / (first + version))
 				case <-ctx.Done():
 				}
 			}
@@ -156,4 +164,12 @@ func (l links) broadcast(t *testing.T, check speedCheck, one time.Duration, vers
 		c.Heal()
 	})
 	return took
+}
+
+// everybody returns the message of a version that no member reports.
+func everybody(members int) (victims []byte) {
+	for node := range members + 1 {
+		victims = append(victims, byte(node))
+	}
+	return victims
 }
