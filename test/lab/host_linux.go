@@ -119,10 +119,16 @@ func (h *host) card(i int, address string) error {
 	return nil
 }
 
-// shape limits what the card sends, in bits a second; 0: not at all. The bucket holds two of the largest packets that the
-// kernel builds, or it would be cut into small ones; the queue holds 5 ms.
-func (h *host) shape(i int, rate int64) error {
+// shaper limits what a link sends, in bytes per second. The bucket holds two of the largest packets that the kernel builds, or they would
+// be cut into small ones. The queue holds 5 ms more.
+func shaper(link netlink.Link, rate uint64) *netlink.Tbf {
 	const bucket = 128 << 10
+	root := netlink.QdiscAttrs{LinkIndex: link.Attrs().Index, Handle: netlink.MakeHandle(1, 0), Parent: netlink.HANDLE_ROOT}
+	return &netlink.Tbf{QdiscAttrs: root, Rate: rate, Buffer: netlink.Xmittime(rate, bucket), Limit: bucket + uint32(rate/200)}
+}
+
+// shape limits what the card sends, in bits a second; 0: not at all.
+func (h *host) shape(i int, rate int64) error {
 	of := netlink.QdiscAttrs{LinkIndex: h.cards[i].Attrs().Index, Handle: netlink.MakeHandle(1, 0), Parent: netlink.HANDLE_ROOT}
 	if rate <= 0 {
 		err := h.links.QdiscDel(&netlink.Tbf{QdiscAttrs: of})
@@ -131,9 +137,7 @@ func (h *host) shape(i int, rate int64) error {
 		}
 		return nil
 	}
-	bytes := uint64(rate) / 8
-	tbf := &netlink.Tbf{QdiscAttrs: of, Rate: bytes, Buffer: netlink.Xmittime(bytes, bucket), Limit: bucket + uint32(bytes/200)}
-	if err := h.links.QdiscReplace(tbf); err != nil {
+	if err := h.links.QdiscReplace(shaper(h.cards[i], uint64(rate)/8)); err != nil {
 		return fmt.Errorf("lab: rail %d cannot be shaped to %d bits a second: %w", i, rate, err)
 	}
 	return nil

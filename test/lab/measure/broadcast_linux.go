@@ -17,8 +17,8 @@ type broadcastCheck struct {
 	fault  func(s *fabric, host int)
 }
 
-func slow(s *fabric, host int)       { s.shape(host, nicRate/10, nicRate/10) }
-func slowSender(s *fabric, host int) { s.shape(host, nicRate/10, nicRate) }
+func slow(s *fabric, host int)       { try(s.Shape(host, nicRate/10, nicRate/10)) }
+func slowSender(s *fabric, host int) { try(s.Shape(host, nicRate/10, nicRate)) }
 func kill(s *fabric, host int)       { s.nodes[host].Kill() }
 func freeze(s *fabric, host int)     { try(s.nodes[host].Pause()) }
 
