@@ -134,10 +134,7 @@ func (t *operations) offer(o *Op) {
 		}
 		return
 	}
-	carriers, first := t.s.lanes.carriers(), 0
-	if !t.s.cpu.limits() {
-		first = t.s.lanes.sched.Advance((o.outboundSize() + t.s.cfg.MinChunk - 1) / t.s.cfg.MinChunk)
-	}
+	carriers, first := t.s.lanes.carriers(), t.s.lanes.firstCarrier(o.outboundSize())
 	for i := range carriers { // the first to get it take its parts, if it has few
 		t.s.lanes.generationOf(carriers[(first+i)%len(carriers)]).offer(o)
 	}

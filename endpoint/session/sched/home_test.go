@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 const gbit = 1e9 / 8
@@ -69,4 +70,17 @@ func TestBothEndsAreDealtTheSamePath(t *testing.T) {
 		s.Review(time.Second, 0)
 		assert.Equal(t, 1, s.Home().ID, "%v", ids)
 	}
+}
+
+func TestOnlyASessionThatSharesItsNICsGoesRoundThem(t *testing.T) {
+	s := &Scheduler{carriers: make([]*Path, 4)}
+	firsts := func(parts ...int) (list []int) {
+		for _, n := range parts {
+			list = append(list, s.Advance(n))
+		}
+		return list
+	}
+	require.Equal(t, []int{0, 0}, firsts(2, 2))
+	s.Deal(1, 2)
+	require.Equal(t, []int{0, 2, 0, 1}, firsts(2, 3, 4, 2))
 }
