@@ -170,7 +170,7 @@ func (g *Group) publish(p *publication, size int) error {
 	if p.offer.Origin == nil {
 		p.inline = p.offer.encode(p.tail)
 	} else {
-		p.plan = newPlan(p.offer.Version, size, members)
+		p.plan = newPlan(p.offer.Version, size, g.ranks, nil)
 		p.offer.MaxPiece = p.plan.pieceSize()
 	}
 	g.current = p
@@ -223,7 +223,7 @@ func (g *Group) deliver(in *incarnation, p *publication) error {
 	offer, encoded := p.offer, p.inline
 	in.target, in.fetching, in.have, in.abandon = offer.Version, p.plan, 0, cancel
 	if encoded == nil {
-		offer.Role = p.plan.roleOf(in)
+		offer.Role = p.plan.roleOf(in, g.ranks)
 	}
 	g.mu.Unlock()
 	if encoded == nil {

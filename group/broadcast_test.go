@@ -238,3 +238,27 @@ func TestAMemberThatWasCutOffSkipsTheVersionsThatItMissed(t *testing.T) {
 		require.EqualValues(t, 4, (<-w.versions).Number)
 	})
 }
+
+func TestMembersThatJoinTogetherPassTheVersionOn(t *testing.T) {
+	const nodes, size = 7, 1 << 20
+	inWorld(t, nodes, func(t *testing.T, w *world) {
+		w.limit(nodes, 10*rate)
+		g := w.live(0)
+		require.NoError(t, w.broadcast(g, 1, size))
+		for node := 1; node < nodes; node++ {
+			must(g.Add(w.Address(node, 0)))
+		}
+		require.NoError(t, g.Wait(w.within(time.Minute), nodes))
+		require.Equal(t, bytes.Repeat([]byte{1}, nodes), w.fills(g))
+		require.Less(t, float64(w.sentByOwner(nodes)), 2.0*size)
+	})
+}
+
+func TestTheFirstBroadcastWaitsForDistantMembersToConnect(t *testing.T) {
+	const size = 256 << 10
+	inWideWorld(t, 5, 20*time.Millisecond, func(t *testing.T, w *world) {
+		w.limit(5, 50*rate)
+		require.NoError(t, w.broadcast(w.live(1, 2, 3, 4), 1, size))
+		require.Less(t, float64(w.sentByOwner(5)), 2.0*size)
+	})
+}

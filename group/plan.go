@@ -2,6 +2,7 @@ package group
 
 import (
 	"slices"
+	"time"
 
 	"railyard/endpoint"
 )
@@ -23,13 +24,13 @@ type plan struct {
 	teams [][]hostID
 }
 
-// newPlan forms teams from the nodes that begin a version now. Called with the group's lock held.
-func newPlan(version uint64, size int, members []*incarnation) *plan {
+// newPlan forms teams from the nodes that have or fetch a version, but for one, which may be nil. Called with the group's lock held.
+func newPlan(version uint64, size int, ranks []*rank, but *endpoint.Endpoint) *plan {
 	p := &plan{size: size}
 	var hosts []hostID
-	for _, in := range members {
-		ready := in.session != nil && in.relays && in.target == version && !in.silentFor(silentAfter)
-		if ready && !slices.Contains(p.nodes, in.session) {
+	for _, r := range ranks {
+		if in := r.running; in != nil && in.ctx.Err() == nil && in.relays && in.target == version && !in.silentFor(silentAfter) &&
+			in.session != nil && in.session != but && !slices.Contains(p.nodes, in.session) {
 			p.nodes, hosts = append(p.nodes, in.session), append(hosts, hostID{in.host.Address, in.host.Id, in.via})
 		}
 	}
@@ -49,13 +50,14 @@ func (p *plan) pieceSize() int {
 	return min(max(p.size/(team*piecesPerRelay)/minPiece*minPiece, minPiece), maxPiece)
 }
 
-// roleOf returns a member's part in the plan. A node that is in no team fetches from the last team, and the owner's node from the origin.
-func (p *plan) roleOf(in *incarnation) (r role) {
+// roleOf returns a member's part in the plan. A node in no team fetches from nodes that began earlier, and the owner's from the origin.
+func (p *plan) roleOf(in *incarnation, ranks []*rank) (r role) {
 	i := slices.Index(p.nodes, in.session)
 	if i < 0 && in.session != nil {
-		r.Above = p.teams[len(p.teams)-1]
+		earlier := newPlan(in.target, p.size, ranks, in.session).teams
+		r.Above = earlier[len(earlier)-1]
 	} else if team := i % len(p.teams); i >= 0 {
-		r.Team, r.Place = p.teams[team], i/len(p.teams)
+		r.Team, r.Place, r.RoundTrip = p.teams[team], i/len(p.teams), in.roundTrip
 		if team > 0 {
 			r.Above = p.teams[(team-1)/2]
 		}
@@ -63,11 +65,11 @@ func (p *plan) roleOf(in *incarnation) (r role) {
 	return r
 }
 
-// role is a node's part in a plan: its team, its place in the team, and the team that its team fetches from. Without Above, that is the
-// origin.
+// role is a node's part in a plan: its team, its place there, and the team that its team fetches from. Without Above, that is the origin.
 type role struct {
-	Team, Above []hostID `json:",omitempty"`
-	Place       int      `json:",omitempty"`
+	Team, Above []hostID      `json:",omitempty"`
+	Place       int           `json:",omitempty"`
+	RoundTrip   time.Duration `json:",omitempty"` // the shortest that the owner has seen to the node
 }
 
 // source returns the host from which a node fetches a piece, if it avoids those that are late. The zero value is the origin. The nodes of a

@@ -49,12 +49,10 @@ func (s *Store) Pool(node *actors.Node) (pool *actors.Pool, err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	pool = s.pools[node]
-	if pool != nil {
+	if pool = s.pools[node]; pool != nil {
 		return pool, nil
 	}
-	pool, err = node.NewPool(s.cfg)
-	if err != nil {
+	if pool, err = node.NewPool(s.cfg); err != nil {
 		return nil, err
 	}
 	s.pools[node] = pool
@@ -109,10 +107,7 @@ func (s *Store) open(key replicaKey, host, owner string, offer request, inline [
 			r.memory, r.have = slices.Clone(inline), size // the clone is aligned
 			context.AfterFunc(r.ctx, r.forget)
 		} else {
-			go func() {
-				r.fill()
-				context.AfterFunc(r.ctx, r.forget)
-			}()
+			go r.fill()
 		}
 	}
 	r.holders++
@@ -149,6 +144,7 @@ type replica struct {
 
 // fill leases the memory, and fetches the data.
 func (r *replica) fill() {
+	defer context.AfterFunc(r.ctx, r.forget)
 	pool, err := r.store.Pool(r.key.node)
 	var buffer *actors.Buffer
 	if err == nil {

@@ -245,8 +245,7 @@ func (g *Group) spawn(ctx context.Context, r *rank) (in *incarnation, stop func(
 	if err != nil {
 		return in, stop, g.explain(in, err)
 	}
-	in.relays = joined.Relays
-	in.roundTrip = min(time.Since(began), silentAfter) // an outage must not pass for the path's delay
+	in.relays, in.roundTrip = joined.Relays, min(time.Since(began), silentAfter) // an outage must not pass for the path's delay
 	root.Send(link, in.pid)
 	return in, stop, nil
 }

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// A team begins with minFlight bytes in flight from the origin, and at least two pieces for each relay. With more, the origin would serve
-	// some relays long before the others, and requests would wait behind data. On a long path, a window grows to at most maxFlight.
+	// A team begins with minFlight bytes in flight from the origin, and at least two pieces for each relay. With more, the origin serves
+	// some relays long before the others, and requests wait behind data. On a long path, a window grows to at most maxFlight.
 	minFlight, maxFlight = 512 << 10, 32 << 20
-	// A peer's piece takes a call and a get, and most pieces have yet to arrive there. So a peer's window is peerWindows times the origin's.
+	// A peer's piece takes a call and a get, and most pieces have yet to arrive there. So its window is peerWindows times the origin's.
 	peerWindows = 4
 	// maxOpen bounds the pieces that a node asks of one source at a time.
 	maxOpen = 256
@@ -73,7 +73,6 @@ func (t *transfer) run(ctx context.Context) {
 	}
 	t.assign()
 	timer := time.NewTimer(unconnectedAfter)
-	defer timer.Stop()
 	for len(t.orders) > 0 {
 		select {
 		case <-ctx.Done():
@@ -83,8 +82,10 @@ func (t *transfer) run(ctx context.Context) {
 				timer.Reset(t.extend(r))
 			}
 		case <-timer.C:
-			t.replaceLate()
-			timer.Reset(t.patience())
+			if !t.blameless() { // or else the origin's next piece sets the timer
+				t.replaceLate()
+				timer.Reset(t.patience())
+			}
 		}
 	}
 }
@@ -147,7 +148,7 @@ func (t *transfer) request(s *supply) {
 	}
 }
 
-// settle takes the result of a fetch, and reports whether it has brought its piece. Only a failure of the origin, or of this node, is final.
+// settle takes the result of a fetch, and reports whether its piece has come. Only a failure of the origin, or of this node, is final.
 func (t *transfer) settle(r result) (arrived bool) {
 	r.cancel()
 	r.cancel = nil
@@ -196,32 +197,33 @@ func (t *transfer) extend(r result) time.Duration {
 func (t *transfer) pace() time.Duration { return t.latest / time.Duration(t.received) }
 
 // patience returns how far the sources may fall behind: by a part of the time so far, or by two pieces each, and by two gaps. Sources that
-// have delivered nothing yet may still be connecting. They get as long as the origin would need to serve the whole team instead.
+// have delivered nothing may still be connecting: they get six round trips more, or after a probe as long as the origin needs to serve all.
 func (t *transfer) patience() time.Duration {
 	sources := time.Duration(max(len(t.offer.Role.Team), len(t.offer.Role.Above)))
-	switch stalled := abandonAfter + 2*t.gap; {
+	slack := 2 * t.gap
+	switch {
 	case !t.finished:
-		return stalled
+		return abandonAfter + slack
 	case t.probing && !t.relayed:
-		return min(sources*time.Duration(len(t.orders))*t.took, stalled)
+		return min(sources*time.Duration(len(t.orders))*t.took, abandonAfter+slack)
+	case !t.relayed:
+		slack += 6 * min(t.offer.Role.RoundTrip, t.supply(hostID{}).roundTrip) // each may include a wait
 	}
-	return (max(t.latest/16, 2*sources*t.pace()) + 2*t.gap) << min(t.timeouts, 8)
+	return (max(t.latest/16, 2*sources*t.pace()) + slack) << min(t.timeouts, 8)
 }
 
 // blameless reports whether this node still waits for the origin, as its peers then may.
 func (t *transfer) blameless() bool { return t.supply(hostID{}).left > 0 }
 
-// replaceLate follows a deadline. If no source has finished, it first tries one piece from the origin, which shows whether the origin works.
+// replaceLate follows a deadline. If no source has finished, it first tries one piece from the origin, to see whether that works.
 func (t *transfer) replaceLate() {
-	connected := slices.ContainsFunc(slices.Collect(maps.Values(t.supplies)), func(s *supply) bool { return s.reached.Load() })
-	if t.blameless() || !t.finished && connected && time.Since(t.began) < abandonAfter {
-		return
-	}
 	if !t.finished {
-		t.probing = true
-		o := t.orders[slices.Min(slices.Collect(maps.Keys(t.orders)))]
-		t.move(o, t.supply(hostID{}))
-		t.request(o.from)
+		connected := slices.ContainsFunc(slices.Collect(maps.Values(t.supplies)), func(s *supply) bool { return s.reached.Load() })
+		if !connected || time.Since(t.began) >= abandonAfter {
+			t.probing = true
+			t.move(t.orders[slices.Min(slices.Collect(maps.Keys(t.orders)))], t.supply(hostID{}))
+			t.request(t.supply(hostID{}))
+		}
 		return
 	}
 	for _, host := range slices.Concat(t.offer.Role.Team, t.offer.Role.Above) {
