@@ -250,7 +250,7 @@ func TestMembersThatJoinTogetherPassTheVersionOn(t *testing.T) {
 		}
 		require.NoError(t, g.Wait(w.within(time.Minute), nodes))
 		require.Equal(t, bytes.Repeat([]byte{1}, nodes), w.fills(g))
-		require.Less(t, float64(w.sentByOwner(nodes)), 2.0*size)
+		require.Less(t, float64(w.sentByOwner(nodes)), 2.5*size, "the first two fetch from the owner")
 	})
 }
 

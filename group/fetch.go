@@ -69,8 +69,7 @@ func (s *supply) fetch(ctx context.Context, piece int) (took time.Duration, err 
 	}
 	r := s.replica
 	first, end := piece*r.pieceSize, min((piece+1)*r.pieceSize, r.size)
-	want, available := request{Op: opWant, Version: r.key.version, From: first, Have: end - 1}, reply{Ref: r.offer.Origin}
-	reading := ctx
+	want, available, reading := request{Op: opWant, Version: r.key.version, From: first, Have: end - 1}, reply{Ref: r.offer.Origin}, ctx
 	if s.rdma { // an HCA goes on with the reads of a canceled get, so this one gets time to end
 		var cancel context.CancelFunc
 		reading, cancel = context.WithCancel(context.Background())

@@ -54,8 +54,9 @@ func (p *plan) pieceSize() int {
 func (p *plan) roleOf(in *incarnation, ranks []*rank) (r role) {
 	i := slices.Index(p.nodes, in.session)
 	if i < 0 && in.session != nil {
-		earlier := newPlan(in.target, p.size, ranks, in.session).teams
-		r.Above = earlier[len(earlier)-1]
+		if earlier := newPlan(in.target, p.size, ranks, in.session); len(earlier.nodes) > 1 { // a lone source could be slow unnoticed
+			r.Above = earlier.teams[len(earlier.teams)-1]
+		}
 	} else if team := i % len(p.teams); i >= 0 {
 		r.Team, r.Place, r.RoundTrip = p.teams[team], i/len(p.teams), in.roundTrip
 		if team > 0 {
