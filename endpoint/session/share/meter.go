@@ -164,8 +164,8 @@ func (m *Meter) considerTrial(now time.Duration) {
 }
 
 func (m *Meter) endTrial(now time.Duration) {
+	m.took = m.began + m.period - m.triedAt // now is far later if all background connections have closed in between
 	m.recent, _ = m.measure(now)
-	m.took = now - m.triedAt
 	if !m.gains() || m.recent*price*gainPart < m.total() {
 		m.giveUp(now)
 		return
@@ -213,7 +213,10 @@ func (m *Meter) adjust(now time.Duration) {
 	m.setPace(min(wanted, fill*m.total()-m.alone), foreground)
 }
 
-func (m *Meter) gains() bool { return m.recent*gainPart > slices.Max(m.before[:])*(gainPart+1) }
+// gains reports whether the foreground is faster for the background's yielding. If it has far more than both had, it has grown by itself.
+func (m *Meter) gains() bool {
+	return m.recent*gainPart > slices.Max(m.before[:])*(gainPart+1) && m.recent < 2*m.total()
+}
 
 func (m *Meter) giveUp(now time.Duration) {
 	m.retry = min(max(2*m.retry, firstRetry), lastRetry)

@@ -169,3 +169,43 @@ func TestTurnsAreTheLowestThatAreFree(t *testing.T) {
 	assert.Equal(t, 2*turnCount-1, turns.Held())
 	assert.Equal(t, 5, turns.Take())
 }
+
+// untilTrial reports a window of the background at each step, beside a little foreground, until a trial has begun.
+func (n *nic) untilTrial(step time.Duration) {
+	for n.phase != trying {
+		n.now += step
+		n.AddForeground(window / 16)
+		n.report(&n.conns[0], window)
+	}
+}
+
+// A prefetch of 1 MB/s leaves the link nearly idle. A reader that happens to begin in its trial has gained nothing from that.
+func TestAReaderThatBeginsInATrialDoesNotSlowALightBackground(t *testing.T) {
+	const step, steps = 64 * ms, 64
+	n := newNIC(250e6, 1)
+	n.untilTrial(step)
+	c, sent := &n.conns[0], 0
+	for range steps {
+		n.now += step
+		n.AddForeground(5 * window)
+		if n.report(c, 0); c.checkAt == 0 {
+			n.report(c, window)
+			sent++
+		}
+	}
+	assert.Greater(t, sent, steps*3/4, "only trials may pause it")
+}
+
+// Only the background's connections move the meter on, so a trial stays open if the last of them closes.
+func TestATrialThatWasLeftOpenDoesNotHarmALaterReader(t *testing.T) {
+	n := newNIC(250e6, 6)
+	n.foreground = n.reader(0.9)
+	for n.phase != trying {
+		n.run(tick)
+	}
+	clear(n.conns)
+	n.now += time.Hour
+	n.run(2 * time.Second)
+	reader, _ := n.run(5 * time.Second)
+	assert.Greater(t, reader/0.9, 0.7)
+}
