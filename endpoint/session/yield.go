@@ -140,6 +140,7 @@ func (y *yielding) expire(g *Generation) {
 	if y.in.due(s.now) {
 		if y.in.addBackground(s, &s.host.In, 0); y.in.checkAt == 0 {
 			g.acks.repeat()
+			s.watch.accompany(g, true) // the peer has nothing in flight, so only a ping reveals that this Ack is lost
 			g.wakeInline(g.out.light())
 		}
 	}
