@@ -7,6 +7,7 @@ import (
 // The packages that hold the tests.
 const (
 	sched    = "endpoint/session/sched"
+	share    = "endpoint/session/share"
 	steering = "test/sim/steering"
 )
 
@@ -113,11 +114,13 @@ var table = []witness{
 	{"pingLegs", "1", sched, "TestRequestsDoNotFleeFromTheDelayThatTheyCause"},
 }
 
-// rule is a witness for a rule of steering that has no constant. Its field constant has the rule's text, which occurs once in file.
+// rule is a witness for a rule that has no constant in the scheduler. Its field constant has the rule's text, which occurs once in file.
 type rule struct {
 	file string
 	witness
 }
+
+const meterFile = share + "/meter.go"
 
 var rules = []rule{
 	{"endpoint/session/sched/scheduler.go", witness{"wait <= 0 ||", "true ||", "actors", "TestPauseOfAFastRailMovesNoBurstToAThinOne"}},
@@ -127,6 +130,15 @@ var rules = []rule{
 	{"endpoint/session/gauge.go", witness{"m.inflated()", "false", "test/nodes/sharing", "TestAnInflatedDelayIsMeasuredAgain"}},
 	{"endpoint/session/gauge.go", witness{"clock == 0", "true", steering, "TestAQueueOnTheWayBackDoesNotSlowAnUpload"}},
 	{"endpoint/session/dispatch.go", witness{"o.Saturated", "false", "actors", "TestSaturatedStreamsKeepLongQueues"}},
+	{meterFile, witness{"10 * time.Millisecond", "time.Nanosecond", share, "TestAReaderKeepsItsRateAndTheBackgroundGoesOn"}},
+	{meterFile, witness{"drainPeriods*m.period", "m.period", share, "TestAReaderKeepsItsRateAndTheBackgroundGoesOn"}},
+	{meterFile, witness{"pacePeriods*m.period", "m.period", share, "TestTheBackgroundFollowsAReaderThatComesAndGoes"}},
+	{meterFile, witness{"max(2*m.retry, firstRetry)", "0", share, "TestTheBackgroundFillsWhatASteadyLoadLeaves"}},
+	{meterFile, witness{"m.total()/floorPart", "m.total()/1e9", share, "TestAReaderKeepsItsRateAndTheBackgroundGoesOn"}},
+	{meterFile, witness{"price = 8", "price = 1e9", share, "TestALightCallerCostsTheBackgroundLittle"}},
+	{meterFile, witness{"fill*m.total()", "1e9*m.total()", share, "TestAReaderKeepsItsRateAndTheBackgroundGoesOn"}},
+	{meterFile, witness{"0.95", "0.0", share, "TestTheBackgroundFollowsAReaderThatComesAndGoes"}},
+	{meterFile, witness{"m.recent < 2*m.total()", "true", share, "TestAReaderThatBeginsInATrialDoesNotSlowALightBackground"}},
 }
 
 // witnesses returns those of the constants and of the rules.
