@@ -138,7 +138,7 @@ func (s setting) newMPI() mpi {
 		"--mca", "plm_rsh_agent", filepath.Join(s.dir, "agent"), "--mca", "mpi_yield_when_idle", "1"}}
 }
 
-// algorithms are those of Open MPI's component "tuned" that suit large data: its name for the operation, the algorithm and the segment size.
+// algorithms are those of Open MPI's component "tuned" for large data: the operation, the algorithm and the segment size.
 var algorithms = map[string][][3]string{
 	"broadcast": {{"bcast", "pipeline", "32768"}, {"bcast", "pipeline", "262144"}, {"bcast", "scatter_allgather_ring", "0"}},
 	"allreduce": {{"allreduce", "ring", "0"}, {"allreduce", "segmented_ring", "1048576"}, {"allreduce", "rabenseifner", "0"}},

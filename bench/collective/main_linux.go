@@ -65,7 +65,8 @@ func main() {
 	}
 	m := s.newMPI()
 	s.compare("broadcast", 1, *rounds, append(broadcasts, m.contenders("broadcast")...))
-	s.compare("all-reduce", 2*float64(s.hosts-1)/float64(s.hosts), *rounds, append([]contender{s.reducer(7600)}, m.contenders("allreduce")...))
+	reducers := append([]contender{s.reducer(7600)}, m.contenders("allreduce")...)
+	s.compare("all-reduce", 2*float64(s.hosts-1)/float64(s.hosts), *rounds, reducers)
 }
 
 // compare prints a row for each contender. The ideal operation moves so many times the size over each host's links.

@@ -2,8 +2,8 @@
 //
 //	broadcaster SIZE RAILS [MEMBER...]
 //
-// RAILS is a list of addresses with commas. With members it owns a group of them. It prints its address, and then answers each line of input,
-// which is a number. An owner first makes that many broadcasts. The answer is the mean seconds of those, and the process's CPU seconds so far.
+// RAILS is a list of addresses with commas. With members it owns a group of them. It prints its address, and then answers each line of
+// input, which is a number. An owner first makes that many broadcasts. The answer is their mean seconds, and the CPU seconds so far.
 package main
 
 import (

@@ -29,7 +29,7 @@ func main() {
 	speed := flag.String("speed", "", "run no seeds, but the speed checks that match this regular expression")
 	size := flag.Int("size", 64<<20, "the bytes of a speed check's broadcast")
 	roundTrip := flag.Duration("rtt", labRoundTrip, "the round trip of a speed check's links")
-	wide := flag.String("wide", "", "instead, draw a broadcast on eight fast NICs from each seed, for the rows that match this regular expression")
+	wide := flag.String("wide", "", "draw a broadcast on fast NICs from each seed, for the rows that match this regular expression")
 	beside := flag.String("beside", "", "mix in the members and owners of this release")
 	testing.Init()
 	flag.Parse()
