@@ -4,7 +4,8 @@ package main
 var outcomeMutants = []mutant{
 	{"unknown-is-dead-letter", "actors/requests.go", "protoactor.FailFuture(p, err)",
 		"if «on» { protoactor.FailFuture(p, actor.ErrDeadLetter) } else { «old» }"},
-	{"forward-unannounced", "actors/forward.go", "caller.notify(sender.Id, wire.NoticeForwarded, wire.Detail{Number: hop.ID, Text: hop.Address})",
+	{"forward-unannounced", "actors/forward.go",
+		"caller.notify(sender.Id, wire.NoticeForwarded, wire.Detail{Number: hop.ID, Text: hop.Address})",
 		skipped},
 	{"timeout-ignored", "actors/requests.go", "protoactor.AfterFuture(p, done)", skipped},
 	{"spawn-not-undone", "actors/internal/spawn/activator.go", "a.owed[origin]; child != nil", "«old» && !«on»"},

@@ -95,7 +95,8 @@ func (e *endpoint) apply(effect session.Effect) {
 
 func (c *conn) write() {
 	c.e.call(func() {
-		for planned, err := true, error(nil); planned; {
+		for planned := true; planned; {
+			var err error
 			if planned, err = c.Write(c.e.w.now, c.send); err != nil {
 				c.e.w.fail("sessions", "%s cannot write: %v", c, err)
 			}
