@@ -1,21 +1,4 @@
-// Wallet is a service on grains that keeps its money in a database. This starts one member and the HTTP front, on SQLite in wallet.db:
-//
-//	go run -C examples/wallet .
-//	curl -X PUT localhost:8080/transfers/t1 -d '{"from": "bank", "to": "alice", "cents": 500}'
-//	curl localhost:8080/accounts/alice
-//
-// Only the account "bank" may be overdrawn. The caller chooses each transfer's ID, here t1, and after status 503 or no answer repeats
-// the request with the same ID. The front has no authentication.
-//
-// This starts three members on PostgreSQL, and the front as a client of the cluster:
-//
-//	go build -C examples/wallet -o "$PWD/bin/wallet"
-//	export RAILYARD_SECRET=$(openssl rand -hex 32) WALLET_DB=postgres://user:password@localhost/wallet
-//	cluster='-quorum 2 -seeds 127.0.0.1:7410 -seeds 127.0.0.1:7420 -seeds 127.0.0.1:7430'
-//	for i in 1 2 3; do bin/wallet $cluster -rails 127.0.0.1:74${i}0 -admin 127.0.0.1:748$i -http '' & done
-//	bin/wallet $cluster -client
-//
-// To deploy, send one member SIGTERM, start it again, and wait until /ready at its admin address answers 200.
+// Wallet is a service on grains that keeps its money in a database. Its README.md says how to run it.
 package main
 
 import (
@@ -45,22 +28,35 @@ import (
 // stopTime is below the usual grace period of 30 s.
 const stopTime = 25 * time.Second
 
+const defaultRail = "127.0.0.1:7400"
+
 type settings struct {
-	db, http, rails, admin string
-	seeds                  []string
-	quorum                 int
-	client                 bool
+	db, http, admin string
+	rails           []rail.Binding
+	seeds           []string
+	quorum          int
+	client          bool
 }
 
 func main() {
 	var s settings
 	flag.StringVar(&s.db, "db", "", "PostgreSQL URL or SQLite file (default $WALLET_DB; without -seeds also wallet.db)")
 	flag.StringVar(&s.http, "http", "127.0.0.1:8080", "address of the HTTP front; empty for none")
-	flag.StringVar(&s.rails, "rails", "127.0.0.1:7400", "this node's addresses, one for each NIC, joined with commas")
+	flag.Func("rail", "a local address or NIC, such as eth1:7400; repeat for each NIC (default "+defaultRail+")", func(text string) error {
+		binding, err := rail.ParseBinding(text)
+		s.rails = append(s.rails, binding)
+		return err
+	})
+	flag.Func("rails", "addresses joined with commas; deprecated: repeat -rail", func(list string) error {
+		for address := range strings.SplitSeq(list, ",") {
+			s.rails = append(s.rails, rail.TCP(address))
+		}
+		return nil
+	})
 	flag.StringVar(&s.admin, "admin", "127.0.0.1:7480", "address of the dashboard and of /ready")
 	flag.IntVar(&s.quorum, "quorum", 0, "more than half of the members; required with -seeds")
 	flag.BoolVar(&s.client, "client", false, "run no grains, and use no database")
-	flag.Func("seeds", "the -rails of a member; may be repeated (default this node)", func(seed string) error {
+	flag.Func("seeds", "the addresses of a member, joined with commas; may be repeated (default this node)", func(seed string) error {
 		s.seeds = append(s.seeds, seed)
 		return nil
 	})
@@ -82,9 +78,12 @@ func main() {
 // quorum by itself, members would disagree about the money.
 func (s *settings) complete() error {
 	s.db = cmp.Or(s.db, os.Getenv("WALLET_DB"))
+	if s.rails == nil {
+		s.rails = []rail.Binding{rail.TCP(defaultRail)}
+	}
 	switch {
 	case s.seeds == nil:
-		s.seeds, s.db, s.quorum = []string{s.rails}, cmp.Or(s.db, "wallet.db"), cmp.Or(s.quorum, 1)
+		s.db, s.quorum = cmp.Or(s.db, "wallet.db"), cmp.Or(s.quorum, 1)
 	case s.db == "" && !s.client:
 		return errors.New("with -seeds, all members need the same database: set -db or WALLET_DB")
 	case s.quorum == 0:
@@ -122,19 +121,20 @@ func run(ctx context.Context, s settings) error {
 // join starts the node and its cluster.
 func join(s settings, options []cluster.ConfigOption) (w wallet, err error) {
 	cfg := actors.Config{
+		Rails:      s.rails,
 		Secret:     []byte(os.Getenv("RAILYARD_SECRET")),
 		Admin:      s.admin,
 		AdminToken: os.Getenv("RAILYARD_TOKEN"),
 		JSONTypes:  messageTypes,
 		Errors:     replyErrors,
 		Setup: func(node *actors.Node) (err error) {
+			if s.seeds == nil {
+				s.seeds = []string{node.Address()}
+			}
 			members := membership.Config{Seeds: discovery.Static(s.seeds...), Quorum: s.quorum}
 			w.cluster, err = membership.Join(node, "wallet", members, options...)
 			return err
 		},
-	}
-	for address := range strings.SplitSeq(s.rails, ",") {
-		cfg.Rails = append(cfg.Rails, rail.TCP(address))
 	}
 	w.node, err = actors.Start(actors.NewSystem(), cfg)
 	if errors.Is(err, actors.ErrConfig) && len(cfg.Secret) == 0 {

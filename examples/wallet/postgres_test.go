@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -146,14 +147,14 @@ func TestThreeMembersOnPostgreSQL(t *testing.T) {
 	members := make([]*process, 3)
 	args := []string{"-db", server.url(), "-quorum", "2"}
 	for i := range members {
-		members[i] = &process{rails: freeAddress(t) + "," + freeAddress(t), admin: freeAddress(t)}
-		args = append(args, "-seeds", members[i].rails)
+		members[i] = &process{rails: []string{freeAddress(t), freeAddress(t)}, admin: freeAddress(t)}
+		args = append(args, "-seeds", strings.Join(members[i].rails, ","))
 	}
 	for _, m := range members {
 		m.args = args
 		m.start(t)
 	}
-	front := &process{rails: freeAddress(t), admin: freeAddress(t), http: freeAddress(t), args: append([]string{"-client"}, args...)}
+	front := &process{rails: []string{freeAddress(t)}, admin: freeAddress(t), http: freeAddress(t), args: append([]string{"-client"}, args...)}
 	front.start(t)
 	for _, m := range members {
 		m.awaitReady(t)

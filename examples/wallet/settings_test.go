@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"railyard/rail"
 )
 
 func TestOnlyALoneMemberHasDefaults(t *testing.T) {
@@ -14,9 +16,9 @@ func TestOnlyALoneMemberHasDefaults(t *testing.T) {
 	require.ErrorContains(t, (&settings{seeds: seeds, quorum: 2}).complete(), "set -db or WALLET_DB")
 	require.ErrorContains(t, (&settings{seeds: seeds, db: "shared.db"}).complete(), "set -quorum")
 	require.NoError(t, (&settings{seeds: seeds, quorum: 2, client: true}).complete())
-	alone := settings{rails: seeds[0]}
+	var alone settings
 	require.NoError(t, alone.complete())
-	require.Equal(t, settings{rails: seeds[0], seeds: seeds, db: "wallet.db", quorum: 1}, alone)
+	require.Equal(t, settings{rails: []rail.Binding{rail.TCP("127.0.0.1:7400")}, db: "wallet.db", quorum: 1}, alone)
 }
 
 func TestOtherUsersCannotReadTheDatabase(t *testing.T) {

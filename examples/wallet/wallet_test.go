@@ -59,13 +59,17 @@ func start(t *testing.T, cmd *exec.Cmd, last syscall.Signal) {
 
 // process is one wallet.
 type process struct {
-	rails, admin, http string
-	args               []string
-	cmd                *exec.Cmd
+	admin, http string
+	rails, args []string
+	cmd         *exec.Cmd
 }
 
 func (p *process) start(t *testing.T) {
-	p.cmd = exec.Command(os.Args[0], append([]string{"-rails", p.rails, "-admin", p.admin, "-http", p.http}, p.args...)...)
+	args := []string{"-admin", p.admin, "-http", p.http}
+	for _, binding := range p.rails {
+		args = append(args, "-rail", binding)
+	}
+	p.cmd = exec.Command(os.Args[0], append(args, p.args...)...)
 	p.cmd.Env = []string{"TEST_WALLET=1", "RAILYARD_SECRET=known to members only"}
 	start(t, p.cmd, syscall.SIGKILL)
 }
@@ -135,7 +139,8 @@ func awaitSettled(t *testing.T, db store) {
 
 func TestOneProcessOnSQLite(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "wallet.db")
-	p := &process{rails: freeAddress(t), admin: freeAddress(t), http: freeAddress(t), args: []string{"-db", file}}
+	rails := []string{freeAddress(t), freeAddress(t) + ",role=standby"}
+	p := &process{rails: rails, admin: freeAddress(t), http: freeAddress(t), args: []string{"-db", file}}
 	p.start(t)
 	p.awaitReady(t)
 	p.awaitFront(t)
@@ -165,6 +170,7 @@ func TestOneProcessOnSQLite(t *testing.T) {
 	require.NoError(t, err)
 	_, err = db.debit(t.Context(), transfer{"t7", "bob", "carol", 50}, bob, true) // as if a front had crashed before the credit
 	require.NoError(t, err)
+	p.rails, p.args = nil, append(p.args, "-rails", rails[0]+","+freeAddress(t)) // the flag of v0.12.0
 	p.start(t)
 	p.awaitFront(t)
 	awaitSettled(t, db)
