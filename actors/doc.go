@@ -17,7 +17,8 @@
 //
 //   - Call an actor: [Ask]. It answers with Respond, with a message or an error, and finds its caller's deadline in [Context].
 //   - Stop working for a caller that has canceled: [Cancelable].
-//   - Move bulk data: [Node.Register] a slice, or take a [Buffer] from a [Pool], and send its Ref. The peer calls [Node.Put] or [Node.Get].
+//   - Move a large value: [Node.Register] its slice, send the Ref in a call, and revoke it. The actor calls [Node.Get] or [Node.Put].
+//   - Bound the memory for such values: take a [Buffer] from a [Pool].
 //   - Fill several buffers with one put: [Pool.Join].
 //   - Let peers read an actor's bytes, without a pool: [Offer].
 //   - Start a remote actor: [Node.Spawn], or [Node.SpawnLinked] for a child.

@@ -15,7 +15,8 @@ import (
 )
 
 // A client reserves a buffer, fills it with a put, and commits it with a call. The put alone proves only that the bytes are in the memory
-// of one process, which can restart before an actor uses them. So the client begins again after any error.
+// of one process, which can restart before an actor uses them. So the client begins again after any error. After a commit with
+// an unknown outcome, that may store the value twice, which must be harmless.
 func ExampleNode_Put_commit() {
 	type commit struct{ ID string }
 	types := map[string]any{"reserve": reserve{}, "upload": upload{}, "commit": commit{}}

@@ -12,6 +12,10 @@ import (
 
 // Serializer encodes and decodes messages; register it in [Config.Serializers]. It must be safe for concurrent use. A panic fails
 // only the message at hand.
+//
+// A node decodes a message of over 32 KiB in the background, unless it is mostly plain bytes. Flush and rma.Fence wait for that, as do the
+// sender's later messages and notifying puts to the same actor. If Decode hangs, they wait forever, and [Node.Shutdown] fails. Shutdown
+// decodes only calls, and messages for spawned actors. Their senders keep the others for the next process, or report them.
 type Serializer interface {
 	// Name returns an identifier of letters, digits and hyphens, which must be the same on both nodes.
 	Name() string

@@ -93,7 +93,7 @@ func Verbs(device string, port int, opts ...BindingOption) Binding {
 }
 
 // WiredAt fixes the TCP port that a verbs binding uses for connection setup. By default it is ephemeral, and peers learn it over
-// another rail.
+// another rail. If several ports share a subnet and have no source rules, the node also listens on extra ports, which this does not fix.
 func WiredAt(port uint16) BindingOption {
 	return func(b *Binding) { b.Address = ":" + strconv.Itoa(int(port)) }
 }

@@ -1,8 +1,20 @@
 // Command mirror copies a file of any size to several replicas, and resumes after a restart of either end. docs/guides/files.md
-// explains it, and says how to make its certificates.
+// says how to make its certificates.
 //
 //	go run ./examples/mirror -rail 127.0.0.1:7400 -dir copies       # a replica
 //	go run ./examples/mirror -rail 127.0.0.1 FILE 127.0.0.1:7400    # the sender
+//
+// The file moves in segments, so it may be larger than memory: the sender holds 4 MiB for each replica. It asks what a replica has, and
+// goes on from there. After an error it asks again, unless that cannot help, as with a full disk or a rejected certificate.
+//
+// The call for a segment carries only a reference. The replica gets the bytes with rma.Background, and answers once it has written them.
+// One segment is in flight for each replica, so use larger segments on a long path. A replica deletes an unfinished .part file only if it
+// cannot write to it.
+//
+// Only the reply to the last call, commit, means that the file is safe: the replica has compared its SHA-256, synced it, and named it by
+// that checksum. The copy keeps neither the file's name nor its mode. The checksum also identifies the upload, so each request may run
+// twice, and none can reach another upload after a restart. If a copy is damaged, even one that was committed earlier, the commit fails
+// and removes it; run the sender again.
 package main
 
 import (

@@ -12,7 +12,9 @@
 // Peers find the rail by themselves, and those on other hosts ignore it. Every guarantee holds on it. The other rails to that peer
 // stand by while it is up. It speeds up bulk transfers, not round trips.
 //
-// It is not encrypted, so a node with TLS can use it only with Config.Insecure.
+// Both nodes must enable it, and need Linux 5.1 or later. Each maps a ring of 2 MiB for each peer, on top of Config.MaxMemory.
+//
+// Config.Secret authenticates the rail. It is not encrypted, so a node with TLS can use it only with Config.Insecure.
 //
 // # Design
 //

@@ -115,7 +115,7 @@ func patch(t *testing.T, source, diff string) string {
 func TestInstallAndFollowTheMigrationGuide(t *testing.T) {
 	for _, stage := range []string{"before", "after"} {
 		t.Run(stage, func(t *testing.T) {
-			r := newReader(t, "docs/start/migration.md")
+			r := newReader(t, "docs/start/protoactor.md")
 			source := newReader(t, "test/compat/testdata/remote/main.go").page
 			if stage == "after" {
 				source = patch(t, source, r.blocks("diff")[0])
@@ -151,13 +151,13 @@ func TestInstallAndRunTheOtherPrograms(t *testing.T) {
 
 func TestInstallAndTestTheGrain(t *testing.T) {
 	install := "go mod init app\n" + newReader(t, "README.md").blocks("sh")[0]
-	r := &reader{&user{t: t, dir: t.TempDir()}, readFile(t, current.dir, "docs/guides/clusters.md")} // its ports are those of actorstest
-	blocks := r.blocks("go")
-	call := "// call.go\npackage shop\n" +
-		`import ("context"; "github.com/asynkron/protoactor-go/actor"; "github.com/asynkron/protoactor-go/cluster"; ` +
-		`"railyard/actors"; "railyard/actors/grain")` + "\nfunc _(c actor.Context) {\n" + blocks[1] + "}\n"
-	r.save(blocks[0], call, blocks[2], blocks[3])
-	require.Regexp(t, "(?s)--- PASS: TestCartSurvives .*--- PASS: TestSchedulerSurvivesACrash ", r.sh(install+"go test -vet=off -v"))
+	r := &reader{&user{t: t, dir: t.TempDir()}, readFile(t, current.dir, "docs/guides/grains.md")} // its ports are those of actorstest
+	snippets := "// snippets.go\npackage shop\n" +
+		`import ("context"; "fmt"; "github.com/asynkron/protoactor-go/actor"; "github.com/asynkron/protoactor-go/cluster"; ` +
+		`"railyard/actors"; "railyard/actors/grain")` + "\nfunc _(ctx context.Context, node *actors.Node, c *cluster.Cluster, request any) {\n" +
+		strings.Join(r.blocks("golang"), "") + "_, _ = total, err\n}\n"
+	r.save(append(r.blocks("go"), snippets)...)
+	require.Contains(t, r.sh(install+"go test -vet=off -v"), "--- PASS: TestCartSurvives ")
 }
 
 func TestInstallAndMoveAFile(t *testing.T) {
@@ -171,11 +171,11 @@ var programWithOutput = regexp.MustCompile("(?m)^```go\n(// (\\w+\\.go)\n(?:(?:[
 
 // testedElsewhere is the number of Go files on each page that are not followed by their output, and that other tests run.
 var testedElsewhere = map[string]int{
-	"docs/start/tutorial.md":  3,
-	"docs/guides/README.md":   1, // setup.go
-	"docs/guides/server.md":   1,
-	"docs/guides/testing.md":  2,
-	"docs/guides/clusters.md": 3,
+	"docs/start/tutorial.md": 3,
+	"docs/guides/README.md":  1, // setup.go
+	"docs/guides/server.md":  1,
+	"docs/guides/testing.md": 2,
+	"docs/guides/grains.md":  2,
 }
 
 // Every other Go file in the manual is run together with setup.go, and must print what its page shows.

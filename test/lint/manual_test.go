@@ -51,7 +51,7 @@ func TestTheReadmeBeginsWithItsExample(t *testing.T) {
 func TestTheGuideShowsTheWalletsSQL(t *testing.T) {
 	statement := regexp.MustCompile("const saveAccount = `([^`]+)`").FindSubmatch(pageAt(t, "examples/wallet/store.go").text)
 	require.NotNil(t, statement)
-	assert.Contains(t, string(pageAt(t, "docs/guides/clusters.md").text), "```sql"+string(statement[1])+"```")
+	assert.Contains(t, string(pageAt(t, "docs/guides/grains.md").text), "```sql"+string(statement[1])+"```")
 }
 
 func TestTheManualListsEveryEvent(t *testing.T) {

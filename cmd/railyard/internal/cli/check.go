@@ -23,7 +23,9 @@ func checkCommand(s streams, do works) *cobra.Command {
 		Use:   "check ADDRESS",
 		Short: "Test whether the paths to a node survive the loss of a NIC",
 		Long: "Connects to a running node and tests each pair of NICs: reachability, the egress NIC at both ends, RTT, and\n" +
-			"full-size packets. If one NIC can cut the hosts off, it prints how to fix that and exits with 1.",
+			"full-size packets. If one NIC can cut the hosts off, it prints how to fix that and exits with 1.\n\n" +
+			"EGRESS shows the NICs through which packets really leave, with (pinned) if the socket is bound to its NIC.\n" +
+			"Pairs that are not meant to connect show unreachable. A NIC that is down may be missing: compare with ip link.",
 		Example: "  railyard check 10.0.0.2:7400\n" +
 			"  railyard check 10.0.0.2:7400,10.0.1.2:7400 --json",
 		Args: func(cmd *cobra.Command, args []string) error {

@@ -21,13 +21,28 @@ type topFlags struct {
 	tokenFile  string
 }
 
+const topColumns = `In the header, ops is the rate of operations, pending the number in flight, and acks the time until a peer
+acknowledges a message. calls covers only those that this node makes. wire lists each peer's protocol features.
+For each rail, a wide terminal shows:
+
+  RAIL            its number in the session
+  LOCAL, REMOTE   its NICs
+  STATE           up, suspect, down, connecting or probation, or why traffic avoids it, such as lossy or slow
+  SINCE, CAUSE    for how long, and why
+  OUT, IN, TREND  its traffic
+  UNACKED         its bytes in flight
+  LOSS            the share of recent packets that were lost
+  FAILS, GEN      its lost connections, and its reconnects
+  CAPACITY        its estimated speed
+  WEIGHT          how much of its normal share it gets`
+
 func topCommand(s streams) *cobra.Command {
 	var f topFlags
 	cmd := &cobra.Command{
 		Use:   "top ADDRESS",
 		Short: "Monitor a node's peers and rails",
 		Long: "Shows a node's rails, throughput, latency, failovers and events, updated every second. ADDRESS is the\n" +
-			"node's admin address (Config.Admin or --admin). Set NO_COLOR to disable colors.",
+			"node's admin address (Config.Admin or --admin). Set NO_COLOR to disable colors.\n\n" + topColumns,
 		Example: "  railyard top 127.0.0.1:7480\n" +
 			"  railyard top 127.0.0.1:7480 --once          # print one snapshot\n" +
 			"  railyard top 127.0.0.1:7480 --once --json   # the full state, for scripts",

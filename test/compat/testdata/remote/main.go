@@ -1,4 +1,4 @@
-// This program uses protoactor's remote. The diff in docs/start/migration.md turns it into one that uses Railyard.
+// This program uses protoactor's remote. The diff in docs/start/protoactor.md turns it into one that uses Railyard.
 package main
 
 import (
