@@ -160,6 +160,38 @@ func TestInstallAndTestTheGrain(t *testing.T) {
 	require.Contains(t, r.sh(install+"go test -vet=off -v"), "--- PASS: TestCartSurvives ")
 }
 
+// fragments lists the pages with Go blocks that are not whole files, the names that those assume, and the ones that they leave unused.
+// The blocks of grains.md are compiled with its program, and examples/feed checks that of publishing.md.
+var fragments = map[string]struct{ language, given, results string }{
+	"docs/guides/backpressure.md": {"golang", "newPrices actor.Producer", "props"},
+	"docs/guides/calls.md":        {"golang", "err error", ""},
+	"docs/guides/peers.md":        {"golang", "cfg actors.Config", ""},
+	"docs/guides/server.md":       {"golang", "cfg actors.Config, err error", ""},
+	"docs/guides/waiting.md":      {"golang", "c actor.Context, catalog *actor.PID, item string", ""},
+	"docs/operations/security.md": {"golang", "cfg actors.Config, err error", ""},
+	"docs/rdma.md":                {"go", "system *actor.ActorSystem, secret []byte", "node, err"},
+	"docs/start/protoactor.md": {
+		"golang", "system *actor.ActorSystem, node *actors.Node, provider cluster.ClusterProvider, kinds []*cluster.Kind", "",
+	},
+}
+
+func TestInstallAndCompileTheFragments(t *testing.T) {
+	source := `package app
+		import ("context"; "errors"; "time"; "go.uber.org/zap"; "railyard/actors"; "railyard/actors/grain"; "railyard/rail"; "railyard/rma")
+		import ("github.com/asynkron/protoactor-go/actor"; "github.com/asynkron/protoactor-go/cluster")
+		type price struct{}
+	`
+	for page, f := range fragments {
+		for _, block := range newReader(t, page).blocks(f.language) {
+			source += fmt.Sprintf("\n//line %s:1\nfunc _(%s) {\n%s_ = []any{%s}\n}\n", page, f.given, block, f.results)
+		}
+	}
+	r := newReader(t, "README.md")
+	install, _, _ := strings.Cut(r.blocks("sh")[0], "go get -tool")
+	r.save(source)
+	r.sh("go mod init app\n" + install + "go build")
+}
+
 func TestInstallAndMoveAFile(t *testing.T) {
 	r := newReader(t, "docs/guides/files.md")
 	r.sh(newReader(t, "docs/operations/security.md").blocks("sh")[0])
