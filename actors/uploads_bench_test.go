@@ -17,7 +17,7 @@ import (
 	"railyard/rma"
 )
 
-// BenchmarkUploads measures the three ways of docs/guides/memory.md to hand a value to an actor: four callers, two loopback rails, both
+// BenchmarkUploads measures three ways to hand a value to an actor (docs/guides/memory.md): four callers, two loopback rails, both
 // nodes in one process. The ways take turns, so that other load affects them alike. "heap" is the bytes that both nodes allocate on the Go
 // heap for each byte that is moved.
 func BenchmarkUploads(b *testing.B) {

@@ -1,4 +1,4 @@
-# A protoactor cluster over rails, with the Kubernetes provider. Put your own image below. docs/operations/clusters.md has the rules.
+# A protoactor cluster over rails, with the Kubernetes provider. Put your own image below. docs/start/protoactor.md has the rules.
 #
 #   kubectl create secret generic shop --from-literal=secret="$(openssl rand -hex 32)"
 #   kubectl apply -f kubernetes.yaml

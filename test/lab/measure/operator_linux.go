@@ -11,7 +11,7 @@ import (
 // idleRate is the most that heartbeats and probes may take, in Mbit/s.
 const idleRate = 1
 
-// detourLimit is how long data may follow a changed route, as docs/operations/networks.md states it.
+// detourLimit is how long data may follow a changed route, as docs/internals/networks.md states it.
 const detourLimit = 200 * time.Millisecond
 
 func operatorSuite() func(*report) {
