@@ -19,9 +19,11 @@ const (
 	maxInline = 16 << 10
 	// pollEvery is the time between polls of a member that has not finished. Each member of the group adds a millisecond.
 	pollEvery = 40 * time.Millisecond
-	// abandonAfter is how long a broadcast waits for a silent node.
-	abandonAfter = 1500 * time.Millisecond
-	// The pause before a version is offered again doubles from minPause to maxPause, which is also the time between probes.
+	// A node that has been silent for silentAfter is in no team, and after abandonAfter a broadcast no longer waits for it.
+	silentAfter, abandonAfter = 250 * time.Millisecond, 1500 * time.Millisecond
+	// A team finishes in any order, so a member that has been late counts as behind until it has handled so many versions in time.
+	staysBehind = 4
+	// The pause before a version is offered again doubles from minPause to maxPause.
 	minPause, maxPause = 250 * time.Millisecond, 10 * time.Second
 )
 
@@ -57,12 +59,12 @@ type publication struct {
 	ctx        context.Context // ends with the group, or with the next version
 	cancel     context.CancelFunc
 	offer      request
+	plan       *plan
 	tail       []byte         // follows the offer's line
 	inline     []byte         // the encoded offer, if it contains the data
 	deliveries sync.WaitGroup // the open offers, which keep the copy; none is added after ctx has ended
 
 	// Owner of the rest: Group.mu.
-	plan    *plan
 	readers []*actor.PID          // the hosts that may still be reading the copy by RDMA, although their offers have ended
 	pending map[*incarnation]bool // the members that the caller waits for
 	results tally
@@ -163,14 +165,14 @@ func (g *Group) publish(p *publication, size int) error {
 		}
 	}
 	p.offer.Version = g.current.offer.Version + 1
+	g.current.cancel()
+	g.replaceOffers(members, p.offer.Version, size)
 	if p.offer.Origin == nil {
 		p.inline = p.offer.encode(p.tail)
 	} else {
-		p.offer.MaxPiece = p.plan.start(p.offer.Version, size, members, g.chain)
-		g.chain = p.plan
+		p.plan = newPlan(p.offer.Version, size, g.ranks, nil)
+		p.offer.MaxPiece = p.plan.pieceSize()
 	}
-	g.current.cancel()
-	g.replaceOffers(members, p.offer.Version, size)
 	g.current = p
 	return nil
 }
@@ -180,7 +182,6 @@ func (g *Group) feed(in *incarnation, up func()) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	in.rank.running = in
-	go g.probe(in)
 	for pause := minPause; in.ctx.Err() == nil; {
 		p, retry := g.current, (<-chan time.Time)(nil)
 		switch err := g.deliver(in, p); {
@@ -219,13 +220,10 @@ func (g *Group) deliver(in *incarnation, p *publication) error {
 	p.deliveries.Add(1)
 	defer p.deliveries.Done()
 	defer time.AfterFunc(pollEvery, func() { g.poll(ctx, in, p) }).Stop()
-	if r := p.plan.find(in); r != nil && in.target+1 < p.offer.Version { // its last copy took longer than a whole version
-		p.plan.move(r, slow)
-	}
 	offer, encoded := p.offer, p.inline
-	in.target, in.fetching, in.abandon = offer.Version, p.plan, cancel
+	in.target, in.fetching, in.have, in.abandon = offer.Version, p.plan, 0, cancel
 	if encoded == nil {
-		offer.Source = p.plan.place(in)
+		offer.Role = p.plan.roleOf(in, g.ranks)
 	}
 	g.mu.Unlock()
 	if encoded == nil {
@@ -235,11 +233,11 @@ func (g *Group) deliver(in *incarnation, p *publication) error {
 	g.mu.Lock()
 	in.fetching = nil
 	if err == nil {
-		in.version, in.behind = offer.Version, in.behind && p.ctx.Err() != nil
-		p.plan.observe(in, p.plan.size)
-	} else if ctx.Err() == nil {
-		p.plan.remove(func(other *incarnation) bool { return other == in })
-	} else if p.plan.remaining(in) > 0 && usesRDMA(in.session) {
+		in.version = offer.Version
+		if p.ctx.Err() == nil {
+			in.behind = max(in.behind-1, 0)
+		}
+	} else if ctx.Err() != nil && in.have < p.plan.size && usesRDMA(in.session) {
 		p.readers = append(p.readers, in.host)
 	}
 	return err
@@ -250,65 +248,48 @@ func (g *Group) deliver(in *incarnation, p *publication) error {
 func (g *Group) replaceOffers(members []*incarnation, version uint64, size int) {
 	oldest := version
 	for _, in := range members {
-		if in.fetching != nil && in.behind {
+		if in.fetching != nil && in.behind > 0 {
 			oldest = min(oldest, in.target)
 		}
 	}
 	for _, in := range members {
-		if in.fetching != nil && in.needs(size) && in.behind && (in.target == oldest || in.target == version-1) {
+		if in.fetching != nil && in.needs(size) && in.behind > 0 && (in.target == oldest || in.target == version-1) {
+			in.behind = staysBehind
 			continue
 		}
 		in.target = version
 		if in.fetching != nil {
 			in.abandon()
-			in.fetching, in.behind = nil, true
+			in.fetching, in.behind = nil, staysBehind
 		}
 	}
 }
 
 // needs reports whether a member lacks at most size bytes of its open offer, or less if it is silent. A live one that has all is only busy.
 func (in *incarnation) needs(size int) bool {
-	left := in.fetching.remaining(in)
-	return (left < size || left == size && !in.silentFor(minPatience)) && (left > 0 || in.rank.State != Live)
+	left := in.fetching.size - in.have
+	return (left < size || left == size && !in.silentFor(silentAfter)) && (left > 0 || in.rank.State != Live)
 }
 
-// poll tells a host its source, and the plan its progress, until ctx ends. The last poll outlasts ctx, so that a dead node is known to be
+// poll asks a host for its progress, until ctx ends. The last poll outlasts ctx, so that a dead node is known to be
 // silent when the next broadcast begins.
 func (g *Group) poll(ctx context.Context, in *incarnation, p *publication) {
 	for interval := time.Duration(0); sleep(ctx, interval); {
 		g.mu.Lock()
 		interval = pollEvery + time.Duration(len(g.ranks))*time.Millisecond
 		if in.polled.IsZero() {
-			source := p.plan.source(in)
 			in.polled = time.Now()
 			g.mu.Unlock()
-			answer, err := call(in.ctx, g.node, in.host, request{Op: opPoll, Version: p.offer.Version, Source: source}.encode(nil))
+			answer, err := call(in.ctx, g.node, in.host, request{Op: opPoll, Version: p.offer.Version}.encode(nil))
 			g.mu.Lock()
 			if err == nil && ctx.Err() == nil {
 				in.roundTrip = min(in.roundTrip, time.Since(in.polled))
-				p.plan.observe(in, answer.Have)
+				in.have = answer.Have
 				if p.ctx.Err() != nil && in.fetching != nil && !in.needs(p.plan.size) {
 					in.abandon()
 				}
 			}
 			in.polled = time.Time{}
-		}
-		g.mu.Unlock()
-	}
-}
-
-// probe finds out in the background when an isolated node can reach its peers again, so that no broadcast has to wait for that.
-func (g *Group) probe(in *incarnation) {
-	for sleep(in.ctx, maxPause) {
-		g.mu.Lock()
-		if r := g.chain.find(in); r != nil && r.isolated() {
-			encoded := request{Op: opExplain, Source: r.peer}.encode(nil)
-			ctx, cancel := context.WithTimeout(in.ctx, abandonAfter)
-			g.mu.Unlock()
-			_, err := call(ctx, g.node, in.host, encoded)
-			cancel()
-			g.mu.Lock()
-			cmp.Or(g.chain.find(in), r).reconnected = err == nil
 		}
 		g.mu.Unlock()
 	}

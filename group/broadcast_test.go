@@ -172,13 +172,53 @@ func TestTheSenderSendsTheDataAboutOnce(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		require.NoError(t, w.broadcast(g, 1, bulk))
-		var sent uint64
-		for node := 1; node < 5; node++ {
-			for _, rail := range must(w.Node(0).Connect(t.Context(), w.Address(node, 0))).Rails() {
-				sent += rail.BytesOut
+		require.InDelta(t, 1.15*bulk, w.sentByOwner(5), 0.15*bulk)
+	})
+}
+
+// sentByOwner returns the bytes that node 0 has sent to the other nodes.
+func (w *world) sentByOwner(nodes int) (sent uint64) {
+	for node := 1; node < nodes; node++ {
+		for _, rail := range must(w.Node(0).Connect(w.t.Context(), w.Address(node, 0))).Rails() {
+			sent += rail.BytesOut
+		}
+	}
+	return sent
+}
+
+// Twenty members form two teams, and the second never reads from the owner unless it has to.
+func TestASecondTeamLeavesTheOwnerAlone(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
+	const nodes, rate = 21, 20 * rate // one get takes 100 ms
+	for name, fault := range map[string]func(*world){
+		"the owner pauses":     func(w *world) { w.Partition(0); time.AfterFunc(2*time.Second, w.Heal) },
+		"the owner slows down": func(w *world) { w.Limit(0, rate/8, rate/8) },
+		"two relays freeze":    func(w *world) { w.Partition(1); w.Partition(3); time.AfterFunc(10*time.Second, w.Heal) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, nodes, func(t *testing.T, w *world) {
+				w.limit(nodes, rate)
+				g := w.live(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20)
+				time.AfterFunc(30*time.Millisecond, func() { fault(w) })
+				took := timed(func() { require.NoError(t, g.BroadcastQuorum(w.within(time.Minute), 18, []byte{1}, w.data(1, bulk))) })
+				t.Log(took, float64(w.sentByOwner(nodes))/bulk)
+				require.Less(t, took, 5*time.Second)
+				require.Less(t, float64(w.sentByOwner(nodes)), 3.0*bulk, "the sessions' probes count too")
+			})
+		})
+	}
+}
+
+// The third and the fourth member relay no piece of so small a version.
+func TestASmallVersionDoesNotWaitForPeersBehindAFirewall(t *testing.T) {
+	inWorld(t, 5, func(t *testing.T, w *world) {
+		for a := 1; a < 5; a++ {
+			for b := 1; b < a; b++ {
+				w.Separate(a, b)
 			}
 		}
-		require.InDelta(t, 1.15*bulk, sent, 0.15*bulk)
+		g := w.live(1, 2, 3, 4)
+		require.Less(t, timed(func() { require.NoError(t, w.broadcast(g, 1, 20_000)) }), 50*time.Millisecond)
 	})
 }
 
@@ -196,5 +236,29 @@ func TestAMemberThatWasCutOffSkipsTheVersionsThatItMissed(t *testing.T) {
 		time.Sleep(outageLimit)
 		require.Len(t, w.versions, 1)
 		require.EqualValues(t, 4, (<-w.versions).Number)
+	})
+}
+
+func TestMembersThatJoinTogetherPassTheVersionOn(t *testing.T) {
+	const nodes, size = 7, 1 << 20
+	inWorld(t, nodes, func(t *testing.T, w *world) {
+		w.limit(nodes, 10*rate)
+		g := w.live(0)
+		require.NoError(t, w.broadcast(g, 1, size))
+		for node := 1; node < nodes; node++ {
+			must(g.Add(w.Address(node, 0)))
+		}
+		require.NoError(t, g.Wait(w.within(time.Minute), nodes))
+		require.Equal(t, bytes.Repeat([]byte{1}, nodes), w.fills(g))
+		require.Less(t, float64(w.sentByOwner(nodes)), 2.5*size, "the first two fetch from the owner")
+	})
+}
+
+func TestTheFirstBroadcastWaitsForDistantMembersToConnect(t *testing.T) {
+	const size = 256 << 10
+	inWideWorld(t, 5, 20*time.Millisecond, func(t *testing.T, w *world) {
+		w.limit(5, 50*rate)
+		require.NoError(t, w.broadcast(w.live(1, 2, 3, 4), 1, size))
+		require.Less(t, float64(w.sentByOwner(5)), 2.0*size)
 	})
 }

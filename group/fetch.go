@@ -3,9 +3,9 @@ package group
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -13,145 +13,119 @@ import (
 	"railyard/actors"
 	"railyard/endpoint"
 	"railyard/rail"
-	"railyard/rma"
 )
 
 const (
-	// A session divides a get among its rails only above 64 KiB, and balances smaller ones less well. Pieces are smaller if the window or
-	// the data is, down to the largest get that takes one round trip.
-	usualPiece, minPiece = 68 << 10, 16 << 10
-	// Each change of source loses the window of bytes in flight. That grows to usualWindow
-	// unless a get takes slowGet, and beyond while gets do not queue. A queue delays the nodes that follow, so it is
-	// allowed only up to queueTarget, and up to four of the offer's largest pieces.
-	minWindow, usualWindow, maxWindow = 64 << 10, 512 << 10, 32 << 20
-	slowGet, queueTarget              = 200 * time.Millisecond, 25 * time.Millisecond
-	maxGets, maxWants                 = 512, 8 // with one want, the link would idle while its answer waits behind the data
+	// With fewer than one piece in flight for each railsPerPiece rails, some of the origin's NICs would often be idle.
+	railsPerPiece = 4
 	// readsEndWithin bounds the wait for RDMA reads. It is below leaseWait, so that a dead reader cannot fail the next version.
 	readsEndWithin = 750 * time.Millisecond
+	// connectWithin bounds an attempt to connect. The attempt outlasts a transfer that does without the peer, so that the next can use it.
+	connectWithin = 5 * time.Second
 )
 
-// steer changes the source, and returns the progress.
-func (r *replica) steer(source hostID) int {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if source != r.source && r.redirect != nil {
-		r.redirect()
+// supply is what a replica fetches from one source.
+type supply struct {
+	replica *replica
+	host    hostID // the zero value is the origin
+
+	connecting sync.Once
+	reached    atomic.Bool   // there is a session
+	connected  chan struct{} // closed when the next four are set
+	err        error
+	roundTrip  time.Duration
+	rails      int
+	rdma       bool
+
+	// Owner of the rest: the transfer.
+	queue        []*order // those that have yet to be requested, among some that have moved on
+	open, window int      // the fetches in progress, and their limit
+	least        int      // the first window
+	left         int      // the orders that it has
+}
+
+func (s *supply) connect() {
+	defer close(s.connected)
+	ctx, cancel := context.WithTimeout(context.Background(), connectWithin)
+	defer cancel()
+	origin, _ := s.replica.offer.Origin.Fields() // if it is malformed, the get fails
+	session, err := s.replica.key.node.Connect(ctx, cmp.Or(s.host.Via, origin.Node))
+	if err != nil && s.host != (hostID{}) { // the origin may be this node, and otherwise the get reports its error
+		s.err = err
+	} else if err == nil {
+		s.reached.Store(true)
+		s.rdma, s.rails = usesRDMA(session), len(session.Rails())
+		for _, r := range session.Rails() {
+			s.roundTrip = max(s.roundTrip, r.RoundTrip)
+		}
 	}
-	r.source, r.active = source, time.Now()
-	return r.have
 }
 
-// advance makes the first bytes available to the members and to other nodes.
-func (r *replica) advance(have int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.have, r.active = have, time.Now()
-	close(r.advanced)
-	r.advanced = make(chan struct{})
+// fetch waits until the source has a piece, and reads it. It returns how long the get took.
+func (s *supply) fetch(ctx context.Context, piece int) (took time.Duration, err error) {
+	s.connecting.Do(func() { go s.connect() })
+	if !await(ctx, s.connected, nil) || s.err != nil {
+		return 0, cmp.Or(ctx.Err(), s.err)
+	}
+	r := s.replica
+	first, end := piece*r.pieceSize, min((piece+1)*r.pieceSize, r.size)
+	want, available, reading := request{Op: opWant, Version: r.key.version, From: first, Have: end - 1}, reply{Ref: r.offer.Origin}, ctx
+	if s.rdma { // an HCA goes on with the reads of a canceled get, so this one gets time to end
+		var cancel context.CancelFunc
+		reading, cancel = context.WithCancel(context.Background())
+		defer cancel()
+		defer context.AfterFunc(ctx, func() { time.AfterFunc(readsEndWithin, cancel) })()
+		want.Reader = r.host
+	}
+	if s.host != (hostID{}) {
+		if available, err = call(ctx, r.key.node, actor.NewPID(s.host.Address, s.host.ID), want.encode(nil)); err != nil {
+			return 0, err
+		}
+	}
+	began := time.Now()
+	if err = r.key.node.Get(reading, available.Ref, uint64(first), r.memory[first:end]); err == nil {
+		r.arrive(piece, end-first)
+	}
+	return time.Since(began), err
 }
 
-// fetch fills the memory from whichever source the owner names. Only a failure of the origin, or of this node, is final.
+// adapt widens the window after a get that has hardly queued, and otherwise takes that back. A get takes up to two round trips.
+func (s *supply) adapt(took time.Duration) {
+	if took < 5*s.roundTrip/2 {
+		s.window++
+	} else {
+		s.window = max(s.window-1, s.least, 1+s.rails/railsPerPiece)
+	}
+}
+
+// fetch fills the memory, in one transfer after each stop.
 func (r *replica) fetch() {
-	for pause := time.Millisecond; r.have < r.size && r.ctx.Err() == nil; pause = min(2*pause, pollEvery) {
-		ctx, redirect := context.WithCancel(r.ctx)
+	for r.ctx.Err() == nil && len(r.missing()) > 0 {
+		ctx, interrupt := context.WithCancel(r.ctx)
 		r.mu.Lock()
-		source := r.source
-		r.redirect = redirect
+		stopped := r.stopped
+		r.interrupt = interrupt
 		r.mu.Unlock()
-		r.pulling <- struct{}{}
-		err := r.pull(ctx, source)
-		<-r.pulling
-		if err != nil && source == (hostID{}) && ctx.Err() == nil || errors.Is(err, rma.ErrShutdown) {
-			r.cancel(err)
-		} else if err != nil {
-			sleep(ctx, pause) // the source's own offer may still be on the way
+		if stopped {
+			sleep(ctx, pollEvery)
+		} else {
+			r.pulling <- struct{}{}
+			(&transfer{replica: r}).run(ctx)
+			<-r.pulling
 		}
-		redirect()
+		interrupt()
 	}
 }
 
-// step is a get, or a question for the source's progress.
-type step struct {
-	reply
-	size  int
-	began time.Time
-	done  chan error
-}
-
-func startStep(size int, run func(*step) error) *step {
-	s := &step{size: size, began: time.Now(), done: make(chan error, 1)}
-	go func() { s.done <- run(s) }()
-	return s
-}
-
-// pull fetches from one source until the copy is complete, or that fails. No get outlasts it.
-func (r *replica) pull(ctx context.Context, source hostID) error {
-	origin, _ := r.offer.Origin.Fields() // if it is malformed, the first get fails
-	available, host, reader, grace := reply{}, actor.NewPID(source.Address, source.ID), "", time.Duration(0)
-	session, err := r.key.node.Connect(ctx, cmp.Or(source.Via, origin.Node))
-	if source == (hostID{}) {
-		available = reply{Have: r.size, Ref: r.offer.Origin}
-	} else if err != nil {
-		return err
+// steer stops or resumes the fetching, and returns the progress.
+func (r *replica) steer(stopped bool) int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if stopped && r.interrupt != nil {
+		r.interrupt()
 	}
-	if usesRDMA(session) { // an HCA goes on with the reads of a canceled get, so these get time to end
-		reader, grace = r.host, readsEndWithin
-	}
-	reading, cancel := context.WithCancel(context.Background())
-	var gets, wants []*step
-	defer func() {
-		time.AfterFunc(grace, cancel)
-		for _, get := range gets {
-			<-get.done //nolint:errcheck // its range is fetched again
-		}
-	}()
-	have, requested, asked, window, fastest, never := r.have, r.have, r.have, minWindow, time.Hour, new(step)
-	for have < r.size && ctx.Err() == nil {
-		piece := max(min(max(window/32, usualPiece), window/4, r.offer.MaxPiece), minPiece)
-		for asked = max(asked, available.Have); len(wants) < maxWants && asked < r.size; {
-			encoded := request{Op: opWant, Version: r.key.version, Have: asked, Reader: reader}.encode(nil)
-			want := startStep(0, func(s *step) (err error) {
-				s.reply, err = call(ctx, r.key.node, host, encoded)
-				return err
-			})
-			wants, asked = append(wants, want), asked+max(min(window/maxWants, r.size-1-asked), 1) // the last is for the last byte
-		}
-		for limit := min(available.Have, r.size); requested < limit && requested-have < window && len(gets) < maxGets; {
-			size, ref, offset := min(piece, limit-requested), available.Ref, requested
-			get := startStep(size, func(*step) error { return r.key.node.Get(reading, ref, uint64(offset), r.memory[offset:][:size]) })
-			gets, requested = append(gets, get), requested+size
-		}
-		want, get := append(wants, never)[0], append(gets, never)[0]
-		select {
-		case <-ctx.Done():
-		case err := <-want.done:
-			wants = wants[1:]
-			if err != nil {
-				return err
-			} else if want.Have > available.Have {
-				available = want.reply
-			}
-		case err := <-get.done:
-			gets = gets[1:]
-			if err != nil {
-				return err
-			}
-			took, enough := time.Since(get.began), max(4*r.offer.MaxPiece, usualWindow)
-			fastest = min(fastest, took)
-			queued := took - max(9*fastest/4, 3*fastest-time.Millisecond) // a piece takes two round trips
-			switch grows := (queued <= 0 || queued <= queueTarget && window < enough) && 2*(requested-have) >= window; {
-			case grows && took <= queueTarget: // on a slow link even the fastest get has queued, and this would overshoot
-				window = min(window+3*get.size, maxWindow)
-			case grows || window < usualWindow && took < slowGet:
-				window = min(window+get.size, maxWindow)
-			case queued > 0 && window > enough:
-				window -= get.size
-			}
-			have += get.size
-			r.advance(have)
-		}
-	}
-	return nil
+	r.stopped, r.active = stopped, time.Now()
+	return r.have
 }
 
 // usesRDMA reports whether a session, which may be nil, has a rail that breaks if memory is released while the peer reads it.
@@ -185,10 +159,10 @@ func (r *replica) addReader(host *actor.PID) []*actor.PID {
 	return r.readers
 }
 
-// stop steers a copy, which may be nil, to a source that does not exist, and waits until the gets in flight have ended.
+// stop pauses a copy, which may be nil, and waits until the gets in flight have ended.
 func (r *replica) stop(context.Context) (reply, error) {
 	if r != nil {
-		r.steer(hostID{Address: "none"})
+		r.steer(true)
 		r.pulling <- struct{}{}
 		<-r.pulling
 	}

@@ -95,7 +95,6 @@ type Group struct {
 	events  []Event       // yet to be reported
 	owner   *actor.PID    // nil if there is none, or no longer
 	current *publication  // before the first broadcast, version 0, whose offer waits for the member to start
-	chain   *plan         // of the last version that had one
 	turn    int           // where AskOne begins its search
 }
 
@@ -109,7 +108,7 @@ func Start(node *actors.Node, cfg Config) (*Group, error) {
 	case cfg.Owner != nil && cfg.Owner.ActorSystem() != node.ActorSystem():
 		return nil, fmt.Errorf("%w: Owner is an actor of another node", ErrInvalid)
 	}
-	g := &Group{node: node, cfg: cfg, id: rand.Text(), began: time.Now(), heals: cfg.Policy == nil, chain: new(plan),
+	g := &Group{node: node, cfg: cfg, id: rand.Text(), began: time.Now(), heals: cfg.Policy == nil,
 		current: &publication{plan: new(plan), inline: request{Op: opExplain, Joined: true}.encode(nil)},
 		done:    make(chan struct{}), broadcasting: make(chan struct{}, 1), changed: make(chan struct{})}
 	if g.heals {

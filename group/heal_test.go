@@ -173,7 +173,7 @@ func TestAnUnlistedMemberAnswersItsCallsWithinALimit(t *testing.T) {
 	})
 }
 
-// Versions follow each other as soon as a quorum has them. The series is long, since finding the chain's order costs a member up to five.
+// Versions follow each other as soon as a quorum has them.
 func TestNoMemberStarves(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)
 	const members, versions, size = 6, 48, 1 << 20
@@ -221,7 +221,7 @@ func TestAMemberBecomesLiveAmongVersionsThatItCannotKeepUpWith(t *testing.T) {
 	})
 }
 
-func TestTheChainRemembersIsolationUntilItEnds(t *testing.T) {
+func TestIsolatedMembersFetchFromTheOwnerUntilTheyMeetAgain(t *testing.T) {
 	inWorld(t, 5, func(t *testing.T, w *world) {
 		size := 2 << 20
 		w.limit(5, 10*rate)
@@ -241,7 +241,7 @@ func TestTheChainRemembersIsolationUntilItEnds(t *testing.T) {
 		w.Heal()
 		time.Sleep(30 * time.Second)
 		require.NoError(t, w.broadcast(g, 1, 1)) // frees the stores
-		size *= 2                                // each hop may lag by a window, whatever the size
-		require.Less(t, broadcast(), 400*time.Millisecond, "a chain takes less than two gets")
+		size *= 2
+		require.Less(t, broadcast(), 400*time.Millisecond, "a team takes less than two gets")
 	})
 }

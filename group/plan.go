@@ -1,240 +1,102 @@
 package group
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
 	"railyard/endpoint"
 )
 
-// Passing data through one more node takes as long as sending hopCost bytes, plus two round trips at nominalRate bytes per second.
-const hopCost, nominalRate = 192 << 10, 12.5e6
-
-// standing is the first key of a plan's order.
-type standing int
-
 const (
-	fast    standing = iota
-	suspect          // at one end of a slow link, or late to join
-	slow             // found to be the cause of a slow link
+	// maxTeam bounds the nodes that all connect to each other.
+	maxTeam = 16
+	// A relay passes its last piece on while the origin has nothing left to send, so each relay should have manyPieces. But each piece
+	// costs a call and a get. Below cheapPiece that takes more CPU time than the bytes do, and a relay has only fewPieces.
+	fewPieces, manyPieces          = 8, 32
+	minPiece, cheapPiece, maxPiece = 32 << 10, 128 << 10, 1 << 20
 )
 
-// plan decides which node fetches a version from which. The nodes form a chain behind the origin, or a tree if the data is small for their
-// number. A node that holds up others moves to the end (blame.go), and the next plan begins with the order and the rate (rate.go) of this
-// one. The zero value, the plan of inline data, does nothing. Owner: Group.mu.
+// plan divides the nodes into teams for one version. Each piece enters a team through one node, its relay, from which the others fetch it.
+// The first team's relays fetch from the origin, and the other teams form a binary tree below that team. A plan never changes: each node
+// finds its own way around a source that is late (transfer.go). The zero value is the plan of inline data.
 type plan struct {
-	version             uint64
-	size, fanOut, moves int
-	order               []*relay
-	roundTrip           time.Duration // the members' median
-	// patience is how far a link may fall behind during a copy, and slack how late it may finish a short one. Both grow with each move that
-	// they cause, so that moves that do not help die down.
-	patience, slack time.Duration
-	origin          originRate
+	size  int
+	nodes []*endpoint.Endpoint // node i is in team i % len(teams)
+	teams [][]hostID
 }
 
-// relay is one node in a plan.
-type relay struct {
-	session *endpoint.Endpoint
-	members []*incarnation // those that have the version, or are getting it
-	source  *relay         // nil: the origin
-	peer    hostID         // the source that its place gives it
-	// It had have bytes when it was last seen, and base when its link changed or was blamed, at since. It is now lag seconds behind.
-	have, base  int
-	seen, since time.Time
-	lag         float64
-	prompt      bool // its link has been acquitted, so it does not explain a follower's delay
-	reconnected bool // it has reached its peer since it stalled
-	reputation
-}
-
-// reputation is what a node takes along to the next plan.
-type reputation struct {
-	standing   standing
-	moved      int                // the number of its last move, and the second key of the order
-	lags       int                // slow links to it in a row
-	stalls     int                // links to it in a row that carried nothing
-	complaints int                // slow links from it since its last fast one
-	accused    *endpoint.Endpoint // the source of its last slow link
-}
-
-// isolated reports whether a node seems unable to reach its peers.
-func (r *relay) isolated() bool {
-	return r.stalls >= maxStalls
-}
-
-// start enters the first members, and returns the largest piece that a node should fetch.
-func (p *plan) start(version uint64, size int, members []*incarnation, last *plan) (maxPiece int) {
-	*p = plan{version: version, size: size, moves: last.moves, origin: last.origin}
-	p.origin.restart(time.Now())
-	p.roundTrip = medianRoundTrip(members)
-	p.patience = minPatience + 8*p.roundTrip
-	p.slack = max(last.slack-last.slack/32, minSlack)
-	for _, in := range members {
-		p.add(in, fast)
-	}
-	for _, old := range last.order {
-		r := p.at(old.session)
-		if r == nil {
-			continue
-		}
-		r.reputation = old.reputation
-		if old.reconnected {
-			r.stalls = 0
-		}
-	}
-	p.sort()
-	p.tryAnotherFirst()
-	depth := p.chooseFanOut()
-	return size / 16 / depth // a piece waits at each hop until it is complete
-}
-
-func medianRoundTrip(members []*incarnation) time.Duration {
-	if len(members) == 0 {
-		return 0
-	}
-	var roundTrips []time.Duration
-	for _, in := range members {
-		roundTrips = append(roundTrips, in.roundTrip)
-	}
-	slices.Sort(roundTrips)
-	return roundTrips[len(members)/2]
-}
-
-// chooseFanOut sets the number of followers per node that should finish soonest, and returns the depth of that tree.
-func (p *plan) chooseFanOut() (depth int) {
-	hop := hopCost + int(2*p.roundTrip.Seconds()*nominalRate)
-	least := 0
-	for fanOut := 1; fanOut <= 16; fanOut *= 2 {
-		levels := 1
-		for reached, width := 1, fanOut; reached < len(p.order); width *= fanOut {
-			reached += width
-			levels++
-		}
-		cost := fanOut*p.size + levels*hop
-		if least == 0 || cost < least {
-			least = cost
-			p.fanOut = fanOut
-			depth = levels
-		}
-	}
-	return depth
-}
-
-func (p *plan) find(in *incarnation) *relay {
-	if r := p.at(in.session); r != nil && slices.Contains(r.members, in) {
-		return r
-	}
-	return nil
-}
-
-func (p *plan) at(session *endpoint.Endpoint) *relay {
-	if i := slices.IndexFunc(p.order, func(r *relay) bool { return r.session == session }); i >= 0 {
-		return p.order[i]
-	}
-	return nil
-}
-
-// remaining returns how many bytes a member's node was last known to lack.
-func (p *plan) remaining(in *incarnation) int {
-	if r := p.find(in); r != nil {
-		return p.size - r.have
-	}
-	return 0
-}
-
-// add enters a member, and forgets those that have ended. One on the owner's node copies from the origin, and needs no place.
-func (p *plan) add(in *incarnation, s standing) {
-	if in.session == nil || p.find(in) != nil {
-		return
-	}
-	p.remove(func(other *incarnation) bool { return other.ctx.Err() != nil })
-	if r := p.at(in.session); r != nil {
-		r.members = append(r.members, in)
-		return
-	}
-	r := &relay{session: in.session, members: []*incarnation{in}, seen: time.Now(), since: time.Now()}
-	p.order = append(p.order, r)
-	p.move(r, s)
-}
-
-// place prepares the plan for an offer to a member, and returns the member's first source.
-func (p *plan) place(in *incarnation) hostID {
-	p.add(in, suspect) // one that is late must not hold up the others
-	return p.source(in)
-}
-
-func (p *plan) remove(gone func(*incarnation) bool) {
-	p.order = slices.DeleteFunc(p.order, func(r *relay) bool {
-		r.members = slices.DeleteFunc(r.members, gone)
-		return len(r.members) == 0
-	})
-}
-
-// move puts a node last among those of a standing.
-func (p *plan) move(r *relay, s standing) {
-	p.moves++
-	r.standing = s
-	r.moved = p.moves
-	p.sort()
-}
-
-func (p *plan) sort() {
-	slices.SortFunc(p.order, func(a, b *relay) int { return cmp.Or(cmp.Compare(a.standing, b.standing), a.moved-b.moved) })
-}
-
-// source returns the host from which a member should fetch now. The zero value is the origin.
-func (p *plan) source(in *incarnation) (host hostID) {
-	r := p.find(in)
-	if r == nil {
-		return host
-	}
-	var sources []*relay
+// newPlan forms teams from the nodes that have or fetch a version, but for one, which may be nil. Called with the group's lock held.
+func newPlan(version uint64, size int, ranks []*rank, but *endpoint.Endpoint) *plan {
+	p := &plan{size: size}
 	var hosts []hostID
-	for _, earlier := range p.order[:slices.Index(p.order, r)] {
-		m := p.server(earlier)
-		if m != nil && p.mayFollow(r, earlier) {
-			sources = append(sources, earlier)
-			hosts = append(hosts, hostID{m.host.Address, m.host.Id, m.via})
+	for _, r := range ranks {
+		if in := r.running; in != nil && in.ctx.Err() == nil && in.relays && in.target == version && !in.silentFor(silentAfter) &&
+			in.session != nil && in.session != but && !slices.Contains(p.nodes, in.session) {
+			p.nodes, hosts = append(p.nodes, in.session), append(hosts, hostID{in.host.Address, in.host.Id, in.via})
 		}
 	}
-	var source *relay
-	if n := len(sources); n > 0 {
-		parent := (n - 1) / p.fanOut
-		r.peer = hosts[parent]
-		// An isolated node waits, so that it does not take the origin's bandwidth from a whole chain.
-		if !r.isolated() || n > 1 && sources[0].have < p.size {
-			source = sources[parent]
-			host = r.peer
+	p.teams = make([][]hostID, max((len(hosts)+maxTeam-1)/maxTeam, 1))
+	for i, host := range hosts {
+		p.teams[i%len(p.teams)] = append(p.teams[i%len(p.teams)], host)
+	}
+	return p
+}
+
+// pieceSize returns the size of each piece but the last.
+func (p *plan) pieceSize() int {
+	team := len(p.teams[0])
+	if team <= 1 { // nobody waits for a relay
+		return maxPiece
+	}
+	share := p.size / team
+	size := max(min(share/fewPieces, cheapPiece), share/manyPieces)
+	return min(max(size/minPiece*minPiece, minPiece), maxPiece)
+}
+
+// roleOf returns a member's part in the plan. A node in no team fetches from nodes that began earlier, and the owner's from the origin.
+func (p *plan) roleOf(in *incarnation, ranks []*rank) (r role) {
+	i := slices.Index(p.nodes, in.session)
+	if i < 0 && in.session != nil {
+		if earlier := newPlan(in.target, p.size, ranks, in.session); len(earlier.nodes) > 1 { // a lone source could be slow unnoticed
+			r.Above = earlier.teams[len(earlier.teams)-1]
+		}
+	} else if team := i % len(p.teams); i >= 0 {
+		r.Team, r.Place, r.RoundTrip = p.teams[team], i/len(p.teams), in.roundTrip
+		if team > 0 {
+			r.Above = p.teams[(team-1)/2]
 		}
 	}
-	if source != r.source {
-		r.source = source
-		r.resetLink(time.Now())
-	}
-	return host
+	return r
 }
 
-// server returns the member through which a node can pass on the plan's version, or nil.
-func (p *plan) server(r *relay) *incarnation {
-	i := slices.IndexFunc(r.members, func(in *incarnation) bool { return in.ctx.Err() == nil && !in.silentFor(p.patience) })
-	if i < 0 || r.isolated() {
-		return nil
-	}
-	if m := r.members[i]; m.target == p.version || m.version == p.version {
-		return m
-	}
-	return nil
+// role is a node's part in a plan: its team, its place there, and the team that its team fetches from. Without Above, that is the origin.
+type role struct {
+	Team, Above []hostID      `json:",omitempty"`
+	Place       int           `json:",omitempty"`
+	RoundTrip   time.Duration `json:",omitempty"` // the shortest that the owner has seen to the node
 }
 
-// mayFollow reports whether r may fetch from a node that is earlier in the order. If that one has less data, r has to wait for it.
-func (p *plan) mayFollow(r, earlier *relay) bool {
-	// A node's own source is never behind it, although its last report may be.
-	if earlier.standing == fast || earlier.have >= r.have || earlier == r.source {
-		return true
+// source returns the host from which a node fetches a piece, if it avoids those that are late. The zero value is the origin. The nodes of a
+// team relay a piece in a fixed order, and each waits only for earlier ones. So they cannot wait for each other, even if they disagree.
+func (r role) source(piece int, late map[hostID]bool) hostID {
+	try := 0
+	for ; try < len(r.Team) && turn(piece, try, len(r.Team)) != r.Place; try++ {
+		if host := r.Team[turn(piece, try, len(r.Team))]; !late[host] {
+			return host
+		}
 	}
-	// Otherwise the two would share a source, at half the rate. That takes longer if the other keeps up, and the gap is less than the rest.
-	catchesUp := earlier.prompt && earlier.lags == 0 && r.have-earlier.have < p.size-r.have
-	return r.standing == slow || catchesUp
+	for i := range r.Above { // a substitute begins elsewhere, since the usual relay may have been late for its source
+		if host := r.Above[turn(piece, (try+i)%len(r.Above), len(r.Above))]; !late[host] {
+			return host
+		}
+	}
+	return hostID{}
+}
+
+// turn returns which of n nodes relays a piece at a try, which is below n. The pieces of one node pass to all the others in equal parts.
+func turn(piece, try, n int) int {
+	if try == 0 {
+		return piece % n
+	}
+	return (piece + 1 + (piece/n+try-1)%(n-1)) % n
 }

@@ -1,9 +1,11 @@
 package group
 
 import (
+	"context"
+	"math/rand/v2"
+	"slices"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
@@ -12,116 +14,68 @@ import (
 )
 
 // membersOf returns members on n nodes, whose hosts have the ids "0", "1" and so on.
-func membersOf(t *testing.T, n int) (members []*incarnation) {
+func membersOf(n int) (members []*incarnation) {
 	for i := range n {
-		members = append(members, &incarnation{ctx: t.Context(), session: new(endpoint.Endpoint), host: actor.NewPID("", strconv.Itoa(i))})
+		members = append(members, &incarnation{ctx: context.Background(), session: new(endpoint.Endpoint), relays: true,
+			host: actor.NewPID("", strconv.Itoa(i))})
 	}
 	return members
 }
 
-// chainOf returns a plan of three nodes.
-func chainOf(t *testing.T) (p *plan, first, second *relay) {
-	p = new(plan)
-	p.start(0, 64<<20, membersOf(t, 3), new(plan))
-	return p, p.order[0], p.order[1]
-}
-
-// next returns the plan of another version of the same size, for the same members.
-func next(last *plan) *plan {
-	var members []*incarnation
-	for _, r := range last.order {
-		members = append(members, r.members...)
+func ranksOf(members []*incarnation) (ranks []*rank) {
+	for _, in := range members {
+		ranks = append(ranks, &rank{running: in})
 	}
-	p := new(plan)
-	p.start(last.version, last.size, members, last)
-	return p
+	return ranks
 }
 
-func TestOnlySmallDataTakesATree(t *testing.T) {
-	for size, tree := range map[int]bool{64 << 10: true, 64 << 20: false} {
-		p := new(plan)
-		p.start(0, size, membersOf(t, 20), new(plan))
-		require.Equal(t, tree, p.fanOut > 1, size)
-	}
-}
-
-func TestNoNodeFetchesFromAnIsolatedOne(t *testing.T) {
-	p, _, second := chainOf(t)
-	second.stalls = maxStalls
-	require.Equal(t, "0", p.source(p.order[2].members[0]).ID)
-}
-
-func TestAnIsolatedNodeLeavesTheOriginToTheChain(t *testing.T) {
-	p, first, _ := chainOf(t)
-	last := p.order[2]
-	last.stalls = maxStalls
-	require.NotZero(t, p.source(last.members[0]))
-	first.have = p.size
-	require.Zero(t, p.source(last.members[0]))
-}
-
-func TestASuspectDoesNotWaitForALateMember(t *testing.T) {
-	p, _, _ := chainOf(t)
-	last := p.order[2]
-	last.have = p.size / 2
-	p.move(last, suspect)
-	require.Equal(t, "2", p.place(membersOf(t, 4)[3]).ID)
-	require.Equal(t, "1", p.source(last.members[0]).ID)
-}
-
-func TestANodeKeepsASourceWhoseReportIsOlderThanItsOwn(t *testing.T) {
-	p, first, second := chainOf(t)
-	require.Equal(t, "0", p.source(second.members[0]).ID)
-	first.standing, second.standing, first.have, second.have = suspect, suspect, 1<<20, 2<<20
-	require.Equal(t, "0", p.source(second.members[0]).ID)
-}
-
-func TestOnlyASlowNodeWaitsForALaggard(t *testing.T) {
-	p, first, second := chainOf(t)
-	first.standing, second.standing, second.have = suspect, suspect, 1<<20
-	require.Zero(t, p.source(second.members[0]))
-	second.standing = slow
-	require.Equal(t, "0", p.source(second.members[0]).ID, "it would take the origin's bandwidth from the others")
-}
-
-func TestANodeWaitsForOneThatCatchesUpOnlyIfThatIsFaster(t *testing.T) {
-	for have, waits := range map[int]bool{8 << 20: true, 48 << 20: false} {
-		p, first, second := chainOf(t)
-		first.standing = suspect
-		first.prompt = true
-		second.standing = suspect
-		second.have = have
-		require.Equal(t, waits, p.source(second.members[0]).ID == "0", have)
+func TestEachPieceReachesEachNodeWhateverTheyFindLate(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	for _, n := range []int{1, 2, 3, 16, 17, 50} {
+		members := membersOf(n)
+		p, late := newPlan(0, 64<<20, ranksOf(members), nil), make([]map[hostID]bool, n)
+		for i := range late {
+			late[i] = make(map[hostID]bool)
+			for _, other := range random.Perm(n)[:random.IntN(n+1)] {
+				late[i][hostID{ID: strconv.Itoa(other)}] = true
+			}
+		}
+		for piece := range 100 {
+			for node := range n {
+				var visited []int
+				for at := node; at >= 0; {
+					require.NotContains(t, visited, at, "nodes wait for each other")
+					source := p.roleOf(members[at], nil).source(piece, late[at])
+					require.False(t, late[at][source])
+					visited = append(visited, at)
+					at = slices.IndexFunc(members, func(in *incarnation) bool { return in.host.Id == source.ID })
+				}
+			}
+		}
 	}
 }
 
-func TestTheFirstSampleSwapsOnlyANodeThatIsFarFromItsEnd(t *testing.T) {
-	for size, swapped := range map[int]bool{4 << 20: false, 8 << 20: true} {
-		p, first, _ := chainOf(t)
-		p.size, first.have = size, 300<<10
-		p.measure(first.have, 1, first, p.origin.sampled.Add(p.patience))
-		require.Equal(t, swapped, p.order[0] != first, size)
+func TestTheOriginSendsEachPieceOnceIfNodesAgreeWhoIsLate(t *testing.T) {
+	members := membersOf(40)
+	p := newPlan(0, 64<<20, ranksOf(members), nil)
+	late := map[hostID]bool{{ID: "0"}: true, {ID: "3"}: true, {ID: "4"}: true}
+	for piece := range 500 {
+		readers := 0
+		for _, in := range members {
+			if !late[hostID{ID: in.host.Id}] && p.roleOf(in, nil).source(piece, late) == (hostID{}) {
+				readers++
+			}
+		}
+		require.Equal(t, 1, readers)
 	}
 }
 
-func TestTheLastPieceOfALongCopyIsNoSample(t *testing.T) {
-	p, first, _ := chainOf(t)
-	p.origin.rate, first.have = 1e6, p.size
-	p.measure(usualPiece, 1, first, p.origin.sampled.Add(time.Millisecond))
-	require.InDelta(t, 1e6, p.origin.rate, 1)
-}
-
-func TestAFirstSampleOfAWholeWindowIsNotRaised(t *testing.T) {
-	p, first, _ := chainOf(t)
-	p.size, first.have = 8<<20, 620<<10
-	p.measure(first.have, 1, first, p.origin.sampled.Add(p.patience))
-	require.NotSame(t, first, p.order[0])
-}
-
-// Each reader's first report after a sample includes bytes from before it.
-func TestTheLastPiecesOfSeveralReadersAreNoSample(t *testing.T) {
-	p, first, _ := chainOf(t)
-	p.size, p.origin.rate, first.have = 2<<20, 1e6, 2<<20
-	p.measure(3<<20, 4, first, p.origin.sampled.Add(p.patience/2))
-	require.InDelta(t, 1e6, p.origin.rate, 1)
+func TestOnlyHostsThatCanRelayAreInATeam(t *testing.T) {
+	members := membersOf(4)
+	members[0].relays, members[1].target = false, 7
+	p := newPlan(0, 1<<20, ranksOf(members), nil)
+	members[1].target = 0
+	role := p.roleOf(members[1], ranksOf(members))
+	require.Empty(t, role.Team)
+	require.Equal(t, []hostID{{ID: "2"}, {ID: "3"}}, role.Above)
 }

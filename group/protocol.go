@@ -21,10 +21,10 @@ const (
 	memberName = "member"
 
 	opJoin    = "join"    // start the member, with Group, Rank and Ranks
-	opExplain = "explain" // report the member's panic, if any; with Source, pass the request on to that host
+	opExplain = "explain" // report the member's panic, if any
 	opOffer   = "offer"   // give the member a Version; answered once it has handled that
-	opPoll    = "poll"    // fetch the Version from Source, and report the progress
-	opWant    = "want"    // report the progress of the Version once it is beyond Have
+	opPoll    = "poll"    // go on fetching the Version, and report the progress
+	opWant    = "want"    // answered once the bytes of the Version from From to Have can be read
 	opStop    = "stop"    // fetch no more of the Version until the next poll; answered once the gets in flight have ended
 )
 
@@ -34,13 +34,14 @@ type request struct {
 	Rank    int    `json:",omitempty"`
 	Version uint64 `json:",omitempty"`
 	Have    int    `json:",omitempty"`
-	Source  hostID `json:",omitzero"` // the zero value means Origin
+	From    int    `json:",omitempty"`
 	// An offer's line is followed by MessageSize bytes of the encoded message, and by the data if it has no Origin. Sizes are those of the
-	// data's parts, and MaxPiece bounds each get.
+	// data's parts, and MaxPiece is that of its pieces. v0.12.0 ignores Role, and fetches everything from Origin.
 	MessageSize int     `json:",omitempty"`
 	Sizes       []int   `json:",omitempty"`
 	Origin      rma.Ref `json:",omitempty"`
 	MaxPiece    int     `json:",omitempty"`
+	Role        role    `json:",omitzero"`
 	Joined      bool    `json:",omitempty"` // in opExplain: answer once the member has handled Joined
 	Ranks       int     `json:",omitempty"`
 	Reader      string  `json:",omitempty"` // in opWant: the id of a host that needs opStop before the copy is released
@@ -50,11 +51,12 @@ type request struct {
 type hostID struct{ Address, ID, Via string }
 
 type reply struct {
-	Have  int     `json:",omitempty"` // this many bytes can be read from Ref
-	Ref   rma.Ref `json:",omitempty"`
-	Panic string  `json:",omitempty"`
-	Error string  `json:",omitempty"`
-	Code  string  `json:",omitempty"` // the key of Error's sentinel
+	Have   int     `json:",omitempty"` // for opPoll, the bytes that have arrived; for opWant, where those end that can be read from Ref
+	Ref    rma.Ref `json:",omitempty"`
+	Relays bool    `json:",omitempty"` // for opJoin: the host takes a Role
+	Panic  string  `json:",omitempty"`
+	Error  string  `json:",omitempty"`
+	Code   string  `json:",omitempty"` // the key of Error's sentinel
 }
 
 var sentinels = map[string]error{"limit": rma.ErrLimit, "alloc": actors.ErrAlloc, "closed": actors.ErrPoolClosed,

@@ -26,6 +26,7 @@ type Store struct {
 	// Owner of the rest, and of each replica's holders: mu.
 	pools    map[*actors.Node]*actors.Pool // until the node has shut down
 	replicas map[replicaKey]*replica       // while they have holders, or gets in flight
+	opened   chan struct{}                 // closed and replaced with each new replica
 }
 
 type replicaKey struct {
@@ -37,7 +38,8 @@ type replicaKey struct {
 // NewStore returns a store that has one such pool on each node, for versions of more than 16 KiB. A member keeps a version until it has
 // handled the next, so the limit must fit two of each group, or three if sizes vary or a member is busy with one when the next comes.
 func NewStore(pool actors.PoolConfig) *Store {
-	return &Store{cfg: pool, pools: make(map[*actors.Node]*actors.Pool), replicas: make(map[replicaKey]*replica)}
+	return &Store{cfg: pool, pools: make(map[*actors.Node]*actors.Pool), replicas: make(map[replicaKey]*replica),
+		opened: make(chan struct{})}
 }
 
 // Pool returns the store's pool on a node, and creates it at the first use. Its errors are those of actors.Node.NewPool.
@@ -47,12 +49,10 @@ func (s *Store) Pool(node *actors.Node) (pool *actors.Pool, err error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	pool = s.pools[node]
-	if pool != nil {
+	if pool = s.pools[node]; pool != nil {
 		return pool, nil
 	}
-	pool, err = node.NewPool(s.cfg)
-	if err != nil {
+	if pool, err = node.NewPool(s.cfg); err != nil {
 		return nil, err
 	}
 	s.pools[node] = pool
@@ -72,6 +72,20 @@ func (s *Store) find(key replicaKey) *replica {
 	return s.replicas[key]
 }
 
+// await waits for a node's copy of a version, and returns nil if ctx ends first, or after abandonAfter.
+func (s *Store) await(ctx context.Context, key replicaKey) *replica {
+	ctx, cancel := context.WithTimeout(ctx, abandonAfter)
+	defer cancel()
+	for {
+		s.mu.Lock()
+		r, opened := s.replicas[key], s.opened
+		s.mu.Unlock()
+		if r != nil || !await(ctx, opened, nil) {
+			return r
+		}
+	}
+}
+
 // open adds a holder to a node's copy of a version, and begins to fill it if it is new.
 func (s *Store) open(key replicaKey, host, owner string, offer request, inline []byte) (*replica, error) {
 	offsets, size, err := layout(offer.Sizes)
@@ -82,18 +96,18 @@ func (s *Store) open(key replicaKey, host, owner string, offer request, inline [
 	defer s.mu.Unlock()
 	r := s.replicas[key]
 	if r == nil || context.Cause(r.ctx) != nil {
-		r = &replica{store: s, key: key, host: host, owner: owner, offer: offer, offsets: offsets, size: size, source: offer.Source,
-			advanced: make(chan struct{}), pulling: make(chan struct{}, 1)}
+		r = &replica{store: s, key: key, host: host, owner: owner, offer: offer, offsets: offsets, size: size,
+			pieceSize: min(max(offer.MaxPiece, minPiece), maxPiece), pulling: make(chan struct{}, 1),
+			awaited: make(map[int]chan struct{})}
 		r.ctx, r.cancel = context.WithCancelCause(context.Background())
 		s.replicas[key] = r
+		close(s.opened)
+		s.opened = make(chan struct{})
 		if offer.Origin == nil {
 			r.memory, r.have = slices.Clone(inline), size // the clone is aligned
 			context.AfterFunc(r.ctx, r.forget)
 		} else {
-			go func() {
-				r.fill()
-				context.AfterFunc(r.ctx, r.forget)
-			}()
+			go r.fill()
 		}
 	}
 	r.holders++
@@ -102,32 +116,35 @@ func (s *Store) open(key replicaKey, host, owner string, offer request, inline [
 
 // replica is a node's copy of a version.
 type replica struct {
-	store   *Store
-	key     replicaKey
-	host    string // the id of the one that has opened it
-	owner   string // the address of the group's owner
-	offer   request
-	offsets []int
-	size    int
-	holders int
-	ctx     context.Context // ends after the last holder, or with the reason why the copy has failed
-	cancel  context.CancelCauseFunc
-	memory  []byte // set, like ref, before have grows
-	ref     rma.Ref
-	pulling chan struct{} // holds a token while gets may be in flight
+	store     *Store
+	key       replicaKey
+	host      string // the id of the one that has opened it
+	owner     string // the address of the group's owner
+	offer     request
+	offsets   []int
+	size      int
+	holders   int
+	ctx       context.Context // ends after the last holder, or with the reason why the copy has failed
+	cancel    context.CancelCauseFunc
+	pieceSize int    // of each piece but the last
+	memory    []byte // set, like ref, before have grows
+	ref       rma.Ref
+	pulling   chan struct{} // holds a token while gets may be in flight
 
 	mu sync.Mutex
 	// Owner of the rest: mu.
-	have     int           // this many of its first bytes have arrived
-	advanced chan struct{} // closed and replaced when have grows
-	source   hostID
-	active   time.Time          // when have last grew, or the owner polled
-	redirect context.CancelFunc // ends the use of the source
-	readers  []*actor.PID       // the hosts that read it by RDMA
+	have      int                   // this many bytes have arrived
+	arrived   []bool                // by piece; nil until the memory is leased
+	awaited   map[int]chan struct{} // each is closed when its piece arrives
+	stopped   bool                  // see opStop
+	active    time.Time             // when have last grew, or the owner polled
+	interrupt context.CancelFunc    // ends the transfer
+	readers   []*actor.PID          // the hosts that read it by RDMA
 }
 
 // fill leases the memory, and fetches the data.
 func (r *replica) fill() {
+	defer func() { context.AfterFunc(r.ctx, r.forget) }() // not while gets are in flight
 	pool, err := r.store.Pool(r.key.node)
 	var buffer *actors.Buffer
 	if err == nil {
@@ -144,7 +161,9 @@ func (r *replica) fill() {
 		r.cancel(fmt.Errorf("no room for %d bytes in the store's pool: %w%s", r.size, err, r.store.explainFull(r.key)))
 		return
 	}
-	r.memory, r.ref = buffer.Bytes(), buffer.Ref()
+	r.mu.Lock()
+	r.memory, r.ref, r.arrived = buffer.Bytes(), buffer.Ref(), make([]bool, (r.size+r.pieceSize-1)/r.pieceSize)
+	r.mu.Unlock()
 	r.fetch()
 	context.AfterFunc(r.ctx, func() { releaseAfterReads(r.key.node, buffer, r.addReader(nil), r.key.version) })
 }
@@ -176,25 +195,11 @@ func (s *Store) evictAbandoned(node *actors.Node) {
 	defer s.mu.Unlock()
 	for key, r := range s.replicas {
 		r.mu.Lock()
-		if key.node == node && r.redirect != nil && r.have < r.size && time.Since(r.active) > leaseWait/3 {
+		if key.node == node && r.interrupt != nil && r.have < r.size && time.Since(r.active) > leaseWait/3 {
 			r.cancel(fmt.Errorf("the incomplete copy had to make room%.0w", rma.ErrLimit))
 		}
 		r.mu.Unlock()
 	}
-}
-
-// await returns the progress once it is beyond have.
-func (r *replica) await(ctx context.Context, have int) (reply, error) {
-	for r.ctx.Err() == nil && ctx.Err() == nil {
-		r.mu.Lock()
-		now, advanced := r.have, r.advanced
-		r.mu.Unlock()
-		if (now > max(have, 0) || now == r.size) && r.ctx.Err() == nil {
-			return reply{Have: now, Ref: r.ref}, nil
-		}
-		await(ctx, advanced, r.ctx.Done())
-	}
-	return reply{}, errors.Join(context.Cause(r.ctx), ctx.Err())
 }
 
 // parts divides a complete copy. The result is not nil.

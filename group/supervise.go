@@ -79,13 +79,15 @@ type incarnation struct {
 	pid, host *actor.PID         // host is nil for a kind without a Store
 	via       string             // see hostID
 	session   *endpoint.Endpoint // nil on the owner's node
+	relays    bool               // its host can be in a team
 
 	// Owner of the rest: Group.mu.
 	version   uint64             // the last that it has handled
 	target    uint64             // the version that its node is fetching, or is about to
 	fetching  *plan              // that of its open offer, or nil
+	have      int                // the bytes of that offer which its node has reported
 	abandon   context.CancelFunc // ends that offer
-	behind    bool               // the next version came before it had handled its last offer
+	behind    int                // counts down from staysBehind, where it is set when a version comes before it has handled the last
 	calls     int                // open ones
 	overdue   time.Time          // until then, a call that its caller gave up counts as open
 	polled    time.Time          // when the host was sent the poll that it has yet to answer, or zero
@@ -239,10 +241,11 @@ func (g *Group) spawn(ctx context.Context, r *rank) (in *incarnation, stop func(
 	g.mu.Lock()
 	began, join := time.Now(), request{Op: opJoin, Group: g.id, Rank: r.Rank, Ranks: len(g.ranks)}
 	g.mu.Unlock()
-	if _, err := call(ctx, g.node, in.host, join.encode(nil)); err != nil {
+	joined, err := call(ctx, g.node, in.host, join.encode(nil))
+	if err != nil {
 		return in, stop, g.explain(in, err)
 	}
-	in.roundTrip = min(time.Since(began), minPatience) // an outage must not pass for the path's delay
+	in.relays, in.roundTrip = joined.Relays, min(time.Since(began), silentAfter) // an outage must not pass for the path's delay
 	root.Send(link, in.pid)
 	return in, stop, nil
 }

@@ -82,8 +82,9 @@ func (s setting) compare(operation string, sizes float64, rounds int, contenders
 		row := fmt.Sprintf("%-10s %-42s %8.4f s", operation, c.name, median(seconds[i]))
 		if s.fabric != nil {
 			row += fmt.Sprintf("  %.2f of the ideal", sizes*float64(s.size)*8/float64(s.nics*s.mbit)/1e6/median(seconds[i]))
-		} else {
-			row += fmt.Sprintf("  %.4f s of CPU", median(cpu[i]))
+		}
+		if used := median(cpu[i]); used > 0 {
+			row += fmt.Sprintf("  %.4f s of CPU", used)
 		}
 		fmt.Println(row)
 	}

@@ -6,9 +6,11 @@ func groupMutant(name, bug, file, old, changed string) mutant {
 
 var groupMutants = []mutant{
 	groupMutant("group-relay-serves-early", "a relay offers a piece that it has yet to receive", "host.go",
-		"c.Respond(progress.encode(err))", "if «on» { progress.Have += minPiece }; «old»"),
+		"replica.find(r.From, r.Have)", "replica.find(r.From, r.Have-map[bool]int{true: minPiece}[«on» && replica.arrived != nil])"),
 	groupMutant("group-version-handed-early", "a member gets a version whose last piece is still on the way", "host.go",
-		"o.replica.await(ctx, o.replica.size)", "o.replica.await(ctx, o.replica.size-map[bool]int{true: 2 * minPiece}[«on»])"),
+		"o.replica.await(ctx, 0, o.replica.size)", "o.replica.await(ctx, 0, o.replica.size-map[bool]int{true: minPiece}[«on»])"),
+	groupMutant("group-late-source-kept", "a node never replaces a source that has gone", "transfer.go",
+		"o.from == nil || t.late[o.from.host]", "«old» && !«on»"),
 	groupMutant("group-old-version-kept", "a member's earlier version is never released", "host.go",
 		"h.held.drop(c, nil)", "if !«on» { «old» }"),
 	groupMutant("group-failed-for-good", "a Failed member is not tried again after a pause", "supervise.go",

@@ -2,7 +2,7 @@
 //
 //	go run ./test/nodes/groups --seeds 2000      random calls and broadcasts under cuts, kills, restarts, partitions and cancels
 //	go run ./test/nodes/groups --beside v0.12.0  the same in groups of mixed releases
-//	go run ./test/nodes/groups --wide . --seeds 5  broadcasts on eight NICs of 25 Gbit/s, against the ideal; the chain misses these floors
+//	go run ./test/nodes/groups --wide . --seeds 5  broadcasts on eight NICs of 25 Gbit/s, against the ideal
 //	go run ./test/nodes/groups --speed .         the broadcasts whose names match, against one get; 100 members take 7 GB
 //
 // A seed fixes the faults and the calls, but not the order in which goroutines run. If a check fails, it therefore prints the

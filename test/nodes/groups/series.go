@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"testing"
 	"time"
 )
@@ -36,28 +35,26 @@ func seriesChecks(roundTrip time.Duration) (checks []seriesCheck) {
 	add(speedCheck{name: "healthy"}, 64<<20, 1, 0, 1.2)
 	add(speedCheck{name: "healthy"}, 64<<20, 10, 0, 1.3)
 	add(speedCheck{name: "healthy"}, 64<<20, 100, 0, 1.5)
-	// While it learns, a broadcast takes as long as the owner needs to notice, whatever its size. Afterwards, a healthy
-	// group takes up to 3.2 times one get of 1 MiB, and one that waits for its victim 10 times or more.
-	learning := math.Inf(1)
+	// A healthy group takes up to 3.2 times one get of 1 MiB, and one that waits for its victim 10 times or more.
 	for _, victim := range []int{1, 2, 5, 8} {
 		of := func(name string, c speedCheck) speedCheck {
 			c.name, c.victims = fmt.Sprintf("%s-%d", name, victim), []int{victim}
 			return c
 		}
-		add(of("crawling", speedCheck{fault: crawl}), 8<<20, 1, 0, 20, 20, 2, 2, 2)
-		add(of("crawling-paused", speedCheck{fault: crawl}), 8<<20, 1, 10*time.Second, 20, 20, 2, 2, 2)
-		add(of("slow", speedCheck{fault: slow}), 8<<20, 10, time.Second, learning, learning, 3, 3, 3)
-		add(of("slow", speedCheck{fault: slow}), 1<<20, 1, time.Second, learning, learning, 5, 5, 5)
-		add(of("slow-sender", speedCheck{fault: slowSender}), 1<<20, 1, time.Second, learning, learning, learning, 5, 5)
-		add(of("isolated", speedCheck{fault: isolate}), 1<<20, 1, 5*time.Second, learning, learning, 5, 5, 5)
+		add(of("crawling", speedCheck{fault: crawl}), 8<<20, 1, 0, 2.5, 2, 2)
+		add(of("crawling-paused", speedCheck{fault: crawl}), 8<<20, 1, 10*time.Second, 2.5, 2, 2)
+		add(of("slow", speedCheck{fault: slow}), 8<<20, 10, time.Second, 3, 3, 3)
+		add(of("slow", speedCheck{fault: slow}), 1<<20, 1, time.Second, 5, 5, 5)
+		add(of("slow-sender", speedCheck{fault: slowSender}), 1<<20, 1, time.Second, 5, 5, 5)
+		add(of("isolated", speedCheck{fault: isolate}), 1<<20, 1, 5*time.Second, 5, 5, 5)
 	}
 	for _, size := range []int{1 << 20, 16 << 20} {
 		add(speedCheck{name: "pair-slow", fault: slow, victims: []int{2}, members: 2}, size, 1, time.Second,
-			learning, learning, learning, 2, 2, 2)
+			2, 2, 2)
 	}
 	add(speedCheck{name: "two-slow", fault: slow, victims: []int{4, 5}}, 2<<20, 1, time.Second,
-		learning, learning, learning, learning, learning, learning, learning, 3, 3, 3)
+		3.5, 3.5, 3.5)
 	add(speedCheck{name: "two-slow-senders", fault: slowSender, victims: []int{4, 8}}, 2<<20, 1, time.Second,
-		learning, learning, learning, learning, learning, learning, learning, 3, 3, 3)
+		3.5, 3.5, 3.5)
 	return checks
 }

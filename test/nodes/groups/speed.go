@@ -133,7 +133,7 @@ func (l links) broadcast(t *testing.T, check speedCheck, one time.Duration, vers
 		require.NoError(t, g.Wait(t.Context(), check.members))
 		first := uint64(1)
 		if l.nics > 2 { // so many rails take longer to connect than such a broadcast does
-			meeting, err := ref.Slice(0, min(l.size, 4<<20))
+			meeting, err := ref.Slice(0, l.size/max(l.size/(4<<20), 1))
 			require.NoError(t, err)
 			require.NoError(t, g.Broadcast(t.Context(), everybody(check.members), meeting))
 			first++

@@ -14,18 +14,18 @@ import (
 // Eight NICs of 25 Gbit/s.
 const wideNICs, wideRate, wideRoundTrip = 8, 25_000_000_000 / 8, 30 * time.Microsecond
 
-// wideRows are broadcasts among members that have met. A seed draws the number of members, and a size within a quarter of mib. The floor is
-// for the median share of the ideal: the bytes over one host's NICs, plus a round trip.
+// wideRows are broadcasts among members that have met. A seed draws the number of members, and a size within a quarter of mib. Its result
+// is the median of so many versions. The floor is for the median share of the ideal: the bytes over one host's NICs, plus a round trip.
 var wideRows = []struct {
 	speedCheck
-	mib, least, most, troubled int
+	mib, versions, least, most, troubled int
 }{
-	{speedCheck{name: "small", floor: 0.42}, 4, 4, 16, 0},
-	{speedCheck{name: "large", floor: 0.76}, 64, 4, 16, 0},
-	{speedCheck{name: "many", floor: 0.5}, 64, 56, 64, 0},
-	{speedCheck{name: "dead", floor: 0.6, fault: freeze}, 64, 14, 16, 1},
-	{speedCheck{name: "slow", floor: 0.6, fault: slow}, 64, 14, 16, 1},
-	{speedCheck{name: "two-dead", floor: 0.5, fault: freeze}, 64, 14, 16, 2},
+	{speedCheck{name: "small", floor: 0.42}, 4, 5, 4, 16, 0},
+	{speedCheck{name: "large", floor: 0.76}, 64, 1, 4, 16, 0},
+	{speedCheck{name: "many", floor: 0.5}, 64, 1, 56, 64, 0},
+	{speedCheck{name: "dead", floor: 0.6, fault: freeze}, 64, 1, 14, 16, 1},
+	{speedCheck{name: "slow", floor: 0.6, fault: slow}, 64, 1, 14, 16, 1},
+	{speedCheck{name: "two-dead", floor: 0.5, fault: freeze}, 64, 1, 14, 16, 2},
 }
 
 func checkWide(t *testing.T, names *regexp.Regexp, chosen *seeds.Range) {
@@ -42,7 +42,9 @@ func checkWide(t *testing.T, names *regexp.Regexp, chosen *seeds.Range) {
 				c.victims = append(c.victims, victim+1)
 			}
 			ideal := time.Duration(l.size)*time.Second/(wideNICs*wideRate) + wideRoundTrip
-			shares = append(shares, float64(ideal)/float64(l.broadcast(t, c, ideal, 1, 0)[0]+wideRoundTrip/2))
+			took := l.broadcast(t, c, ideal, row.versions, 10*time.Millisecond)
+			slices.Sort(took)
+			shares = append(shares, float64(ideal)/float64(took[len(took)/2]+wideRoundTrip/2))
 		}
 		slices.Sort(shares)
 		verdict := "ok"
