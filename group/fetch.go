@@ -100,7 +100,7 @@ func (s *supply) adapt(took time.Duration) {
 
 // fetch fills the memory, in one transfer after each stop.
 func (r *replica) fetch() {
-	for r.ctx.Err() == nil && len(r.missing()) > 0 {
+	for r.ctx.Err() == nil && r.have < r.size {
 		ctx, interrupt := context.WithCancel(r.ctx)
 		r.mu.Lock()
 		stopped := r.stopped

@@ -34,17 +34,17 @@ func (r *replica) missing() (pieces []int) {
 func (r *replica) find(first, last int) (available reply, missing <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.have == r.size {
+		return reply{Have: r.size, Ref: r.ref}, nil
+	}
 	piece := min(max(first, 0), r.size) / r.pieceSize
-	for ; r.have < r.size && piece <= min(last, r.size-1)/r.pieceSize; piece++ {
+	for ; piece <= min(last, r.size-1)/r.pieceSize; piece++ {
 		if r.arrived == nil || !r.arrived[piece] {
 			if r.awaited[piece] == nil {
 				r.awaited[piece] = make(chan struct{})
 			}
 			return reply{Have: piece * r.pieceSize}, r.awaited[piece]
 		}
-	}
-	if r.have == r.size {
-		return reply{Have: r.size, Ref: r.ref}, nil
 	}
 	return reply{Have: min(piece*r.pieceSize, r.size), Ref: r.ref}, nil
 }

@@ -48,8 +48,7 @@ func (p *plan) pieceSize() int {
 	if team <= 1 { // nobody waits for a relay
 		return maxPiece
 	}
-	share := p.size / team
-	size := max(min(share/fewPieces, cheapPiece), share/manyPieces)
+	size := max(min(p.size/team/fewPieces, cheapPiece), p.size/team/manyPieces)
 	return min(max(size/minPiece*minPiece, minPiece), maxPiece)
 }
 

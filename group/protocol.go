@@ -20,7 +20,7 @@ const (
 	hostSuffix = wire.GroupHostSuffix
 	memberName = "member"
 
-	opJoin    = "join"    // start the member, with Group, Rank and Ranks
+	opJoin    = "join"    // start the member, with Group and Rank
 	opExplain = "explain" // report the member's panic, if any
 	opOffer   = "offer"   // give the member a Version; answered once it has handled that
 	opPoll    = "poll"    // go on fetching the Version, and report the progress
@@ -43,7 +43,7 @@ type request struct {
 	MaxPiece    int     `json:",omitempty"`
 	Role        role    `json:",omitzero"`
 	Joined      bool    `json:",omitempty"` // in opExplain: answer once the member has handled Joined
-	Ranks       int     `json:",omitempty"`
+	Ranks       int     `json:",omitempty"` // in opJoin, for v0.12.0
 	Reader      string  `json:",omitempty"` // in opWant: the id of a host that needs opStop before the copy is released
 }
 

@@ -215,8 +215,7 @@ func (r *replica) parts() [][]byte {
 func (r *replica) release() {
 	r.store.mu.Lock()
 	defer r.store.mu.Unlock()
-	r.holders--
-	if r.holders == 0 {
+	if r.holders--; r.holders == 0 {
 		r.cancel(nil)
 	}
 }

@@ -17,8 +17,6 @@ const (
 	minFlight, maxFlight = 1 << 20, 32 << 20
 	// A peer's piece takes a call and a get, and most pieces have yet to arrive there. So its window is peerWindows times the origin's.
 	peerWindows = 8
-	// maxOpen bounds the pieces that a node asks of one source at a time.
-	maxOpen = 256
 	// A node that has no session with any of its sources after unconnectedAfter tries the origin, since a firewall may separate them.
 	unconnectedAfter = 10 * time.Millisecond
 )
@@ -130,7 +128,7 @@ func (t *transfer) supply(host hostID) *supply {
 
 // request fills a source's window.
 func (t *transfer) request(s *supply) {
-	for ; len(s.queue) > 0 && s.open < min(s.window, maxOpen, maxFlight/t.pieceSize); s.queue = s.queue[1:] {
+	for ; len(s.queue) > 0 && s.open < min(s.window, maxFlight/t.pieceSize); s.queue = s.queue[1:] {
 		o := s.queue[0]
 		if o.from != s || o.cancel != nil || t.orders[o.piece] == nil { // it has moved on
 			continue

@@ -48,13 +48,10 @@ func seriesChecks(roundTrip time.Duration) (checks []seriesCheck) {
 		add(of("slow-sender", speedCheck{fault: slowSender}), 1<<20, 1, time.Second, 5, 5, 5)
 		add(of("isolated", speedCheck{fault: isolate}), 1<<20, 1, 5*time.Second, 5, 5, 5)
 	}
-	for _, size := range []int{1 << 20, 16 << 20} {
-		add(speedCheck{name: "pair-slow", fault: slow, victims: []int{2}, members: 2}, size, 1, time.Second,
-			2, 2, 2)
-	}
-	add(speedCheck{name: "two-slow", fault: slow, victims: []int{4, 5}}, 2<<20, 1, time.Second,
-		3.5, 3.5, 3.5)
-	add(speedCheck{name: "two-slow-senders", fault: slowSender, victims: []int{4, 8}}, 2<<20, 1, time.Second,
-		3.5, 3.5, 3.5)
+	pair := speedCheck{name: "pair-slow", fault: slow, victims: []int{2}, members: 2}
+	add(pair, 1<<20, 1, time.Second, 3, 3, 3)
+	add(pair, 16<<20, 1, time.Second, 2, 2, 2)
+	add(speedCheck{name: "two-slow", fault: slow, victims: []int{4, 5}}, 2<<20, 1, time.Second, 3, 3, 3)
+	add(speedCheck{name: "two-slow-senders", fault: slowSender, victims: []int{4, 8}}, 2<<20, 1, time.Second, 3, 3, 3)
 	return checks
 }
