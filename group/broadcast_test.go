@@ -3,6 +3,7 @@ package group_test
 import (
 	"bytes"
 	"context"
+	"runtime"
 	"testing"
 	"time"
 
@@ -153,11 +154,7 @@ func TestAQuorumDoesNotWaitForASilentSource(t *testing.T) {
 
 func TestMembersThatCannotReachEachOtherFetchFromTheSender(t *testing.T) {
 	inWorld(t, 5, func(t *testing.T, w *world) {
-		for a := 1; a < 5; a++ {
-			for b := 1; b < a; b++ {
-				w.Separate(a, b)
-			}
-		}
+		w.separateMembers(5)
 		g := w.live(1, 2, 3, 4)
 		require.Less(t, timed(func() { require.NoError(t, w.broadcast(g, 1, 1<<20)) }), 4*time.Second)
 	})
@@ -212,11 +209,7 @@ func TestASecondTeamLeavesTheOwnerAlone(t *testing.T) {
 // The third and the fourth member relay no piece of so small a version.
 func TestASmallVersionDoesNotWaitForPeersBehindAFirewall(t *testing.T) {
 	inWorld(t, 5, func(t *testing.T, w *world) {
-		for a := 1; a < 5; a++ {
-			for b := 1; b < a; b++ {
-				w.Separate(a, b)
-			}
-		}
+		w.separateMembers(5)
 		g := w.live(1, 2, 3, 4)
 		require.Less(t, timed(func() { require.NoError(t, w.broadcast(g, 1, 20_000)) }), 50*time.Millisecond)
 	})
@@ -260,5 +253,66 @@ func TestTheFirstBroadcastWaitsForDistantMembersToConnect(t *testing.T) {
 		w.limit(5, 50*rate)
 		require.NoError(t, w.broadcast(w.live(1, 2, 3, 4), 1, size))
 		require.Less(t, float64(w.sentByOwner(5)), 2.0*size)
+	})
+}
+
+// separateMembers leaves each node only its links to node 0.
+func (w *world) separateMembers(nodes int) {
+	for a := 1; a < nodes; a++ {
+		for b := 1; b < a; b++ {
+			w.Separate(a, b)
+		}
+	}
+}
+
+// Such a version has one piece, so no other source shows that its relay is late.
+func TestATroubledRelayDelaysOnlyOneSmallVersion(t *testing.T) {
+	for name, fault := range map[string]func(*world){
+		"full pool": func(w *world) { must(w.pool(1).Lease(w.t.Context(), poolLimit-w.pool(1).Stats().Used, rma.RemoteRead)) },
+		"cut off":   func(w *world) { w.Partition(1) },
+		"firewall":  func(w *world) { w.separateMembers(5) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, 5, func(t *testing.T, w *world) {
+				g := w.live(1, 2, 3, 4)
+				require.NoError(t, w.broadcast(g, 0, 20_000))
+				fault(w)
+				for fill := range byte(4) {
+					took := timed(func() {
+						require.NoError(t, g.BroadcastQuorum(w.within(2*time.Second), 3, []byte{fill}, w.data(fill, 20_000)))
+					})
+					if fill > 0 {
+						require.Less(t, took, 50*time.Millisecond)
+					}
+					time.Sleep(2 * time.Second)
+				}
+			})
+		})
+	}
+}
+
+func TestAttemptsToConnectDoNotPileUpBehindAFirewall(t *testing.T) {
+	inWorld(t, 5, func(t *testing.T, w *world) {
+		w.separateMembers(5)
+		g := w.live(1, 2, 3, 4)
+		series := func(versions int) (goroutines int) {
+			for range versions {
+				require.NoError(t, w.broadcast(g, 1, 128<<10))
+			}
+			return runtime.NumGoroutine()
+		}
+		before := series(5)
+		require.Less(t, series(40), before+200)
+	})
+}
+
+func TestOffersDoNotOutweighASmallVersion(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
+	const nodes, size = 17, 20_000
+	inWorld(t, nodes, func(t *testing.T, w *world) {
+		g := w.live(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16)
+		before := w.sentByOwner(nodes)
+		require.NoError(t, w.broadcast(g, 1, size))
+		require.Less(t, float64(w.sentByOwner(nodes)-before), 2.0*size)
 	})
 }

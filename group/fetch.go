@@ -20,7 +20,7 @@ const (
 	railsPerPiece = 4
 	// readsEndWithin bounds the wait for RDMA reads. It is below leaseWait, so that a dead reader cannot fail the next version.
 	readsEndWithin = 750 * time.Millisecond
-	// connectWithin bounds an attempt to connect. The attempt outlasts a transfer that does without the peer, so that the next can use it.
+	// connectWithin bounds an attempt to connect. One for each peer outlasts its version, so that a later version can use the session.
 	connectWithin = 5 * time.Second
 )
 
@@ -30,7 +30,7 @@ type supply struct {
 	host    hostID // the zero value is the origin
 
 	connecting sync.Once
-	reached    atomic.Bool   // there is a session
+	reached    atomic.Bool   // a rail works
 	connected  chan struct{} // closed when the next four are set
 	err        error
 	roundTrip  time.Duration
@@ -46,17 +46,23 @@ type supply struct {
 
 func (s *supply) connect() {
 	defer close(s.connected)
-	ctx, cancel := context.WithTimeout(context.Background(), connectWithin)
-	defer cancel()
 	origin, _ := s.replica.offer.Origin.Fields() // if it is malformed, the get fails
-	session, err := s.replica.key.node.Connect(ctx, cmp.Or(s.host.Via, origin.Node))
+	ctx, node, peer := s.replica.ctx, s.replica.key.node, cmp.Or(s.host.Via, origin.Node)
+	attempts, key := &s.replica.store.attempts, [2]string{node.ActorSystem().ID, peer}
+	if _, open := attempts.LoadOrStore(key, true); !open {
+		defer attempts.Delete(key)
+		ctx = context.Background()
+	}
+	ctx, cancel := context.WithTimeout(ctx, connectWithin)
+	defer cancel()
+	session, err := node.Connect(ctx, peer)
 	if err != nil && s.host != (hostID{}) { // the origin may be this node, and otherwise the get reports its error
 		s.err = err
 	} else if err == nil {
-		s.reached.Store(true)
 		s.rdma, s.rails = usesRDMA(session), len(session.Rails())
-		for _, r := range session.Rails() {
-			s.roundTrip = max(s.roundTrip, r.RoundTrip)
+		for _, status := range session.Rails() {
+			s.roundTrip = max(s.roundTrip, status.RoundTrip)
+			s.reached.CompareAndSwap(false, status.State == rail.Up || status.State == rail.Probation)
 		}
 	}
 }

@@ -22,22 +22,30 @@ const (
 type plan struct {
 	size  int
 	nodes []*endpoint.Endpoint // node i is in team i % len(teams)
-	teams [][]hostID
+	hosts []hostID             // by node
+	teams [][]hostID           // the relays of each
 }
 
 // newPlan forms teams from the nodes that have or fetch a version, but for one, which may be nil. Called with the group's lock held.
 func newPlan(version uint64, size int, ranks []*rank, but *endpoint.Endpoint) *plan {
 	p := &plan{size: size}
-	var hosts []hostID
+	missed := make(map[hostID]int) // the versions before this one that it has yet to handle
 	for _, r := range ranks {
 		if in := r.running; in != nil && in.ctx.Err() == nil && in.relays && in.target == version && !in.silentFor(silentAfter) &&
 			in.session != nil && in.session != but && !slices.Contains(p.nodes, in.session) {
-			p.nodes, hosts = append(p.nodes, in.session), append(hosts, hostID{in.host.Address, in.host.Id, in.via})
+			host := hostID{in.host.Address, in.host.Id, in.via}
+			p.nodes, p.hosts, missed[host] = append(p.nodes, in.session), append(p.hosts, host), int(version-min(in.version+1, version))
 		}
 	}
-	p.teams = make([][]hostID, max((len(hosts)+maxTeam-1)/maxTeam, 1))
-	for i, host := range hosts {
+	p.teams = make([][]hostID, max((len(p.hosts)+maxTeam-1)/maxTeam, 1))
+	for i, host := range p.hosts {
 		p.teams[i%len(p.teams)] = append(p.teams[i%len(p.teams)], host)
+	}
+	for i, team := range p.teams { // a small version needs a relay for each piece and a substitute, and each lengthens the offers
+		if relays := size/minPiece + 2; relays < len(team) {
+			slices.SortStableFunc(team, func(a, b hostID) int { return missed[a] - missed[b] })
+			p.teams[i] = team[:relays]
+		}
 	}
 	return p
 }
@@ -60,7 +68,7 @@ func (p *plan) roleOf(in *incarnation, ranks []*rank) (r role) {
 			r.Above = earlier.teams[len(earlier.teams)-1]
 		}
 	} else if team := i % len(p.teams); i >= 0 {
-		r.Team, r.Place, r.RoundTrip = p.teams[team], i/len(p.teams), in.roundTrip
+		r.Team, r.Place, r.RoundTrip = p.teams[team], slices.Index(p.teams[team], p.hosts[i]), in.roundTrip
 		if team > 0 {
 			r.Above = p.teams[(team-1)/2]
 		}
@@ -68,7 +76,7 @@ func (p *plan) roleOf(in *incarnation, ranks []*rank) (r role) {
 	return r
 }
 
-// role is a node's part in a plan: its team, its place there, and the team that its team fetches from. Without Above, that is the origin.
+// role is a node's part in a plan: its team's relays, its place among them or -1, and those they fetch from, unless that is the origin.
 type role struct {
 	Team, Above []hostID      `json:",omitempty"`
 	Place       int           `json:",omitempty"`

@@ -20,7 +20,8 @@ const leaseWait = time.Second
 // Store keeps the copies of broadcasts on the members' nodes. The members of a group that run on one node share each copy. One Store can
 // serve several kinds, groups and nodes. It is safe for concurrent use.
 type Store struct {
-	cfg actors.PoolConfig
+	cfg      actors.PoolConfig
+	attempts sync.Map // the open attempts to connect, by actor system and peer
 
 	mu sync.Mutex
 	// Owner of the rest, and of each replica's holders: mu.
@@ -200,6 +201,50 @@ func (s *Store) evictAbandoned(node *actors.Node) {
 		}
 		r.mu.Unlock()
 	}
+}
+
+// arrive makes a piece available to the members and to other nodes.
+func (r *replica) arrive(piece, size int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.arrived[piece], r.have, r.active = true, r.have+size, time.Now()
+	if awaited := r.awaited[piece]; awaited != nil {
+		close(awaited)
+		delete(r.awaited, piece)
+	}
+}
+
+// find checks the pieces that hold the bytes from first to last. It returns how far they can be read. If one is missing, it also returns a
+// channel that is closed when that piece arrives.
+func (r *replica) find(first, last int) (available reply, missing <-chan struct{}) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.have == r.size {
+		return reply{Have: r.size, Ref: r.ref}, nil
+	}
+	piece := min(max(first, 0), r.size) / r.pieceSize
+	for ; piece <= min(last, r.size-1)/r.pieceSize; piece++ {
+		if r.arrived == nil || !r.arrived[piece] {
+			if r.awaited[piece] == nil {
+				r.awaited[piece] = make(chan struct{})
+			}
+			return reply{Have: piece * r.pieceSize}, r.awaited[piece]
+		}
+	}
+	return reply{Have: min(piece*r.pieceSize, r.size), Ref: r.ref}, nil
+}
+
+// await waits for the pieces that hold the bytes from first to last.
+func (r *replica) await(ctx context.Context, first, last int) (reply, error) {
+	for r.ctx.Err() == nil && ctx.Err() == nil {
+		available, missing := r.find(first, last)
+		if missing == nil {
+			return available, nil
+		}
+		first = available.Have
+		await(ctx, missing, r.ctx.Done())
+	}
+	return reply{}, errors.Join(context.Cause(r.ctx), ctx.Err())
 }
 
 // parts divides a complete copy. The result is not nil.

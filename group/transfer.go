@@ -17,7 +17,7 @@ const (
 	minFlight, maxFlight = 1 << 20, 32 << 20
 	// A peer's piece takes a call and a get, and most pieces have yet to arrive there. So its window is peerWindows times the origin's.
 	peerWindows = 8
-	// A node that has no session with any of its sources after unconnectedAfter tries the origin, since a firewall may separate them.
+	// A node that has no working rail to any of its sources after unconnectedAfter tries the origin, since a firewall may separate them.
 	unconnectedAfter = 10 * time.Millisecond
 )
 
@@ -66,12 +66,13 @@ func (t *transfer) run(ctx context.Context) {
 	defer cancel()
 	t.ctx, t.began, t.results = ctx, time.Now(), make(chan result)
 	t.supplies, t.late, t.orders = make(map[hostID]*supply), make(map[hostID]bool), make(map[int]*order)
-	for _, piece := range t.missing() {
-		t.orders[piece] = &order{piece: piece}
+	for piece, arrived := range t.arrived { // only this transfer's workers change it
+		if !arrived {
+			t.orders[piece] = &order{piece: piece}
+		}
 	}
 	t.assign()
-	timer := time.NewTimer(unconnectedAfter)
-	for len(t.orders) > 0 {
+	for timer := time.NewTimer(unconnectedAfter); len(t.orders) > 0; {
 		select {
 		case <-ctx.Done():
 			return
@@ -205,7 +206,7 @@ func (t *transfer) patience() time.Duration {
 	case t.probing && !t.relayed:
 		return min(time.Duration(sources*len(t.orders))*t.took, abandonAfter+slack)
 	case !t.relayed:
-		sources = 1 // the pace is that of one
+		sources = 1                                                            // the pace is that of one
 		slack += 6 * min(t.offer.Role.RoundTrip, t.supply(hostID{}).roundTrip) // each may include a wait
 	}
 	return (max(t.latest/16, time.Duration(2*sources)*t.pace()) + slack) << min(t.timeouts, 8)
