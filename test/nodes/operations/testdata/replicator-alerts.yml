@@ -1,5 +1,5 @@
 # A test for promtool. TestMissingCopyAndFailedDiskShowInMetrics checks that a node exports these series.
-rule_files: [../../../docs/alerts.yml]
+rule_files: [../../../../docs/alerts.yml]
 evaluation_interval: 1m
 tests:
   - interval: 1m
