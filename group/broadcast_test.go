@@ -270,6 +270,7 @@ func TestATroubledRelayDelaysOnlyOneSmallVersion(t *testing.T) {
 	for name, fault := range map[string]func(*world){
 		"full pool": func(w *world) { must(w.pool(1).Lease(w.t.Context(), poolLimit-w.pool(1).Stats().Used, rma.RemoteRead)) },
 		"cut off":   func(w *world) { w.Partition(1) },
+		"crawling":  func(w *world) { w.Limit(1, rate/16, rate/16) },
 		"firewall":  func(w *world) { w.separateMembers(5) },
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -56,8 +56,8 @@ func (p *plan) pieceSize() int {
 	if team <= 1 { // nobody waits for a relay
 		return maxPiece
 	}
-	size := max(min(p.size/team/fewPieces, cheapPiece), p.size/team/manyPieces)
-	return min(max(size/minPiece*minPiece, minPiece), maxPiece)
+	size := max(min(p.size/team/fewPieces, cheapPiece), p.size/team/manyPieces) / minPiece * minPiece
+	return min(max(size, minPiece), maxPiece, (p.size+1)/2) // the relay of an only piece could be slow unnoticed
 }
 
 // roleOf returns a member's part in the plan. A node in no team fetches from nodes that began earlier, and the owner's from the origin.

@@ -98,7 +98,7 @@ func (s *Store) open(key replicaKey, host, owner string, offer request, inline [
 	r := s.replicas[key]
 	if r == nil || context.Cause(r.ctx) != nil {
 		r = &replica{store: s, key: key, host: host, owner: owner, offer: offer, offsets: offsets, size: size,
-			pieceSize: min(max(offer.MaxPiece, minPiece), maxPiece), pulling: make(chan struct{}, 1),
+			pieceSize: min(max(offer.MaxPiece, maxInline/2), maxPiece), pulling: make(chan struct{}, 1),
 			awaited: make(map[int]chan struct{})}
 		r.ctx, r.cancel = context.WithCancelCause(context.Background())
 		s.replicas[key] = r

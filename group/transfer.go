@@ -206,7 +206,8 @@ func (t *transfer) patience() time.Duration {
 	case t.probing && !t.relayed:
 		return min(time.Duration(sources*len(t.orders))*t.took, abandonAfter+slack)
 	case !t.relayed:
-		sources = 1                                                            // the pace is that of one
+		// The pace is that of one source.
+		sources = 1
 		slack += 6 * min(t.offer.Role.RoundTrip, t.supply(hostID{}).roundTrip) // each may include a wait
 	}
 	return (max(t.latest/16, time.Duration(2*sources)*t.pace()) + slack) << min(t.timeouts, 8)
