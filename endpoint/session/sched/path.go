@@ -117,6 +117,9 @@ func (p *Path) Saturated() bool { return p.rate.limit }
 // RoundTrip returns the recent round-trip time without queues.
 func (p *Path) RoundTrip() time.Duration { return p.rtt.value }
 
+// UsualRoundTrip is like RoundTrip, but includes the queue that most recent pings have met.
+func (p *Path) UsualRoundTrip() time.Duration { return p.rtt.typical }
+
 // Reset forgets all measurements and failures.
 func (p *Path) Reset() {
 	p.rate, p.rtt, p.loss, p.probe = rateEstimate{}, rttEstimate{}, lossEstimate{}, prober{}

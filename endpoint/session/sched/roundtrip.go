@@ -1,6 +1,7 @@
 package sched
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -30,13 +31,14 @@ type rttEstimate struct {
 	recent   [recentPings]time.Duration
 	count    int
 	load     uint64 // beside the latest of recent
-	outdated bool   // the next ping bounds all of recent
+	outdated bool   // the next ping, or value if that is less, bounds all of recent
 }
 
 // Pinged records the round-trip time of a ping that shared the path with load bytes, in either direction.
 func (p *Path) Pinged(rtt time.Duration, load uint64) {
 	r := &p.rtt
 	if r.outdated {
+		rtt = min(rtt, cmp.Or(r.value, rtt)) // this ping may have waited behind our own data
 		for i := range r.recent {
 			r.recent[i] = min(r.recent[i], max(rtt, 1))
 		}

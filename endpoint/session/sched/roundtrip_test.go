@@ -17,6 +17,16 @@ func TestOnlySeveralSlowPingsRaiseTheRoundTrip(t *testing.T) {
 	assert.Equal(t, 5*ms, l.RoundTrip())
 }
 
+func TestAClearingForgetsSlowPingsEvenIfTheNextIsSlowToo(t *testing.T) {
+	w, l := newPinged(1, ms)
+	for range 3 {
+		l.Pinged(50*ms, 0)
+	}
+	w.ForgetLimits()
+	l.Pinged(5*ms, 1<<20)
+	assert.Equal(t, ms, l.UsualRoundTrip())
+}
+
 func TestAPathIsFartherOnlyBeyondTheNoiseOfThePings(t *testing.T) {
 	for name, c := range map[string]struct {
 		spread, distance time.Duration

@@ -14,17 +14,17 @@ import (
 // would avoid one that is still crowded.
 
 const (
-	// A period lasts for periodBytes of all traffic, within these bounds. A trial measures for one, and all else for a window of several.
+	// A period lasts for periodBytes of all traffic and one report of each background connection, within these bounds. Connections that
+	// share a queue report in lumps, and a shorter one would measure a lump or a gap. A trial measures for one period, and all else for a
+	// window of several.
 	minPeriod, maxPeriod = 10 * time.Millisecond, 200 * time.Millisecond
 	periodBytes          = 256 << 10
 	windowPeriods        = 4
-	// Queues may take drainPeriods to drain. Pacing lasts for pacePeriods, and at least paceTrials times as long as its trial. The first
-	// time it has 1/firstPart of that, because a foreground that has just begun gains by itself.
-	drainPeriods, pacePeriods, paceTrials, firstPart = 128, 128, 16, 4
-	// A trial that has failed is repeated after firstRetry times its length. That doubles up to lastRetry, until the foreground doubles.
-	firstRetry, lastRetry = 8, 64
-	// The foreground's peak fades by this factor in each window.
-	fade = 0.98
+	// Queues may take drainPeriods to drain. Pacing lasts paceTrials times as long as the foreground has suffered for its trial.
+	drainPeriods, paceTrials = 128, 32
+	// A trial that has failed has left the NICs idle for a period. It is repeated after firstRetry periods. That doubles up to lastRetry,
+	// until the foreground doubles.
+	firstRetry, lastRetry = 32, 256
 
 	// Less than 1/gainPart is noise: as a gain of the foreground, and as the background's part of the traffic.
 	gainPart = 8
@@ -33,8 +33,8 @@ const (
 	// It gives up at most price times what the foreground takes, so light traffic cannot leave the NICs idle.
 	price = 8
 	// Within those bounds, it leaves 1-fill of the total for the foreground to grow into, and slows down while that has less than keep of
-	// its rate alone. Below hurt, the foreground measures its rails anew.
-	fill, keep, hurt = 0.9, 0.95, 0.8
+	// its rate alone.
+	fill, keep = 0.9, 0.95
 )
 
 type phase uint8
@@ -42,7 +42,6 @@ type phase uint8
 const (
 	free     phase = iota
 	trying         // the background is paused
-	settling       // it has its least pace, while the foreground's sessions measure their rails anew
 	climbing       // its pace doubles in each window, until the foreground notices
 	pacing
 )
@@ -54,19 +53,18 @@ type Meter struct {
 
 	mu         sync.Mutex
 	background int64
+	round      int64         // the part of background that was the first report of a connection
 	began      time.Duration // of the measurement in progress
 	period     time.Duration
 	phase      phase
 	until      time.Duration // when the phase ends at the latest; while free, when the next trial is due
 	triedAt    time.Duration // when the latest trial began
-	took       time.Duration // and how long it lasted
-	retry      int           // the multiple of that which the latest retry has waited
-	confirmed  bool          // the foreground has gained throughout the latest pacing
+	retry      int           // the periods that the latest retry has waited
 
 	// The rates of the foreground and of all traffic in the latest free windows. The highest count, since traffic comes in bursts.
 	before, totals [4]float64
 	windows        int
-	peak           float64 // of before, fading
+	peak           float64 // the foreground's highest rate since it last had a trial
 	alone, recent  float64 // the foreground's highest rate since the trial, and its average
 
 	// The background may move allowed. Until paidAt it has moved owed bytes, and waited for paid of them.
@@ -75,7 +73,10 @@ type Meter struct {
 }
 
 // Ticket is a connection's place in the queue of a Meter. The zero value has none.
-type Ticket struct{ place float64 }
+type Ticket struct {
+	place      float64
+	reportedIn time.Duration // Meter.began at its latest report
+}
 
 // AddForeground counts bytes that have crossed the network. It takes no lock. The result changes whenever the background has cleared the
 // NICs, which outdates what the foreground has measured on them.
@@ -91,6 +92,9 @@ func (m *Meter) AddBackground(now time.Duration, bytes int, t *Ticket) (pause ti
 	defer m.mu.Unlock()
 	now = max(now, m.paidAt) // each session has read the clock for itself
 	m.background += int64(bytes)
+	if bytes > 0 && t.reportedIn != m.began {
+		m.round, t.reportedIn = m.round+int64(bytes), m.began
+	}
 	m.paid = min(m.paid+m.allowed*(now-m.paidAt).Seconds(), m.owed+m.allowed*m.period.Seconds()/2)
 	m.paidAt = now
 	m.review(now)
@@ -102,7 +106,7 @@ func (m *Meter) AddBackground(now time.Duration, bytes int, t *Ticket) (pause ti
 	case m.phase == trying:
 		return m.began + m.period - now
 	case m.phase == free || t.place <= m.paid:
-		*t = Ticket{}
+		t.place = 0
 		return 0
 	}
 	wait := seconds((t.place-m.paid)/m.allowed) + 1
@@ -117,7 +121,7 @@ func (m *Meter) total() float64 { return slices.Max(m.totals[:]) }
 func (m *Meter) review(now time.Duration) {
 	switch elapsed := now - m.began; m.phase {
 	case free:
-		enough := m.background+m.foreground.Load() >= windowPeriods*periodBytes
+		enough := m.background+m.foreground.Load() >= windowPeriods*(periodBytes+m.round)
 		if elapsed >= windowPeriods*maxPeriod || elapsed >= windowPeriods*minPeriod && enough {
 			m.considerTrial(now)
 		}
@@ -138,12 +142,13 @@ func (m *Meter) review(now time.Duration) {
 func (m *Meter) measure(now time.Duration) (foreground, background float64) {
 	elapsed := max(now-m.began, 1).Seconds()
 	foreground, background = float64(m.foreground.Swap(0))/elapsed, float64(m.background)/elapsed
-	m.began, m.background = now, 0
+	m.began, m.background, m.round = now, 0, 0
 	return foreground, background
 }
 
 // considerTrial begins a trial if one is due, and both kinds of traffic are there.
 func (m *Meter) considerTrial(now time.Duration) {
+	round := m.round
 	foreground, background := m.measure(now)
 	if background*gainPart <= foreground+background {
 		return
@@ -152,54 +157,53 @@ func (m *Meter) considerTrial(now time.Duration) {
 	m.before[i], m.totals[i] = foreground, foreground+background
 	m.windows++
 	isNew := foreground > 2*m.peak
-	m.peak = max(foreground, m.peak*fade)
+	m.peak = max(foreground, m.peak)
 	switch {
 	case isNew: // it may have begun within this window, so the next one counts
 		m.until, m.retry = now, 0
 	case now >= m.until && slices.Max(m.before[:]) > 0:
-		m.period = min(max(seconds(periodBytes/m.total()), minPeriod), maxPeriod)
+		m.period = min(max(seconds(periodBytes/m.total()+float64(round)/background), minPeriod), maxPeriod)
 		m.phase, m.triedAt, m.until = trying, now, now+drainPeriods*m.period
 		m.allowed, m.paid = 0, m.owed
 	}
 }
 
 func (m *Meter) endTrial(now time.Duration) {
-	m.took = m.began + m.period - m.triedAt // now is far later if all background connections have closed in between
+	drained := m.began - m.triedAt // now is far later if all background connections have closed in between
 	m.recent, _ = m.measure(now)
 	if !m.gains() || m.recent*price*gainPart < m.total() {
 		m.giveUp(now)
 		return
 	}
-	span := max(pacePeriods*m.period, paceTrials*m.took)
-	if !m.confirmed {
-		span /= firstPart
-	}
-	m.phase, m.until = settling, now+span
+	m.until = now + paceTrials*(windowPeriods*m.period+drained)
+	m.makeRoom(0)
+	m.paid -= m.allowed * m.period.Seconds() // the foreground's first pings find empty queues
+}
+
+// makeRoom gives the background its least pace for a window, in which the foreground's sessions measure their rails anew.
+func (m *Meter) makeRoom(alone float64) {
+	m.phase, m.alone, m.allowed = climbing, alone, m.least()
 	m.clearings.Add(1)
-	m.setPace(0, m.recent)
-	m.paid -= m.allowed * m.period.Seconds() // their first pings find empty queues
 }
 
 // adjust follows each window after a trial.
 func (m *Meter) adjust(now time.Duration) {
-	foreground, background := m.measure(now)
-	if m.phase == settling {
-		if background > 2*m.allowed && now < m.until { // its queues drain in lumps, and the trial has ended between two
-			m.clearings.Add(1)
-			return
-		}
-		m.phase, m.recent, m.alone = climbing, foreground, 0
-	}
+	foreground, _ := m.measure(now)
 	m.recent = (m.recent + foreground) / 2
-	m.alone = max(m.alone, m.recent)
 	switch {
 	case !m.gains():
 		m.giveUp(now)
-		return
 	case now >= m.until:
-		m.phase, m.confirmed, m.retry = free, true, 0
-		return
+		m.phase, m.peak, m.retry = free, m.alone, 0
+	case clearlyAbove(foreground, m.alone): // it is still growing, so its rate alone is not known yet
+		m.makeRoom(foreground)
+	default:
+		m.setPace(foreground)
 	}
+}
+
+func (m *Meter) setPace(foreground float64) {
+	m.alone = max(m.alone, m.recent)
 	kept := foreground / m.alone
 	wanted := m.allowed + (kept-keep)*m.total()/2
 	if m.phase == climbing && kept >= keep {
@@ -207,22 +211,19 @@ func (m *Meter) adjust(now time.Duration) {
 	} else {
 		m.phase = pacing
 	}
-	if kept < hurt { // its sessions may have given up a rail for that
-		m.clearings.Add(1)
-	}
-	m.setPace(min(wanted, fill*m.total()-m.alone), foreground)
+	m.allowed = max(min(wanted, fill*m.total()-m.alone), m.total()-price*foreground, m.least())
 }
+
+func (m *Meter) least() float64 { return m.total() / floorPart }
+
+func clearlyAbove(rate, other float64) bool { return rate*gainPart > other*(gainPart+1) }
 
 // gains reports whether the foreground is faster for the background's yielding. If it has far more than both had, it has grown by itself.
 func (m *Meter) gains() bool {
-	return m.recent*gainPart > slices.Max(m.before[:])*(gainPart+1) && m.recent < 2*m.total()
+	return clearlyAbove(m.recent, slices.Max(m.before[:])) && m.recent < 2*m.total()
 }
 
 func (m *Meter) giveUp(now time.Duration) {
 	m.retry = min(max(2*m.retry, firstRetry), lastRetry)
-	m.phase, m.confirmed, m.until = free, false, now+time.Duration(m.retry)*m.took
-}
-
-func (m *Meter) setPace(wanted, foreground float64) {
-	m.allowed = max(wanted, m.total()-price*foreground, m.total()/floorPart)
+	m.phase, m.peak, m.until = free, slices.Max(m.before[:]), now+time.Duration(m.retry)*m.period
 }

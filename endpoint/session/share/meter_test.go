@@ -12,27 +12,31 @@ const (
 	tick = ms / 4
 )
 
-// nic is a link with one queue. Each background connection keeps a window there unless it is paused.
+// nic is a link with one queue. Each background connection keeps depth chunks there unless it is paused.
 type nic struct {
 	Meter
-	now   time.Duration
-	rate  float64
-	conns []conn
+	now          time.Duration
+	rate         float64
+	conns        []conn
+	chunk, depth int
+	inStep       bool // the connections get equal shares, so they report at the same time
 	// foreground returns the rate that the foreground takes while the background keeps the link busy for a part of the time.
 	foreground func(now time.Duration, busy float64) float64
 	busy       float64
+	uncounted  int // a session reports its foreground in units
 }
 
 type conn struct {
 	Ticket
-	queued  float64
+	chunks  int
+	passed  float64 // of the first
 	checkAt time.Duration
 }
 
-const window = 64 << 10
+const window, unit = 64 << 10, 16 << 10
 
 func newNIC(rate float64, conns int) *nic {
-	return &nic{now: time.Second, rate: rate, conns: make([]conn, conns), foreground: steady(0)}
+	return &nic{now: time.Second, rate: rate, conns: make([]conn, conns), chunk: window, depth: 1, foreground: steady(0)}
 }
 
 // reader takes a part of the rate alone, and falls to a tenth of that as the background fills the link.
@@ -48,7 +52,10 @@ func steady(rate float64) func(time.Duration, float64) float64 {
 func (n *nic) run(d time.Duration) (foreground, background float64) {
 	for end := n.now + d; n.now < end; n.now += tick {
 		taken := n.foreground(n.now, n.busy)
-		n.AddForeground(int(taken * tick.Seconds()))
+		if n.uncounted += int(taken * tick.Seconds()); n.uncounted >= unit {
+			n.AddForeground(n.uncounted)
+			n.uncounted = 0
+		}
 		moved := n.serve((n.rate - taken) * tick.Seconds())
 		n.busy += (moved/((n.rate-taken)*tick.Seconds()) - n.busy) / 4
 		foreground += taken * tick.Seconds()
@@ -57,7 +64,7 @@ func (n *nic) run(d time.Duration) (foreground, background float64) {
 	return foreground / d.Seconds() / n.rate, background / d.Seconds() / n.rate
 }
 
-// serve divides so many bytes among the connections that have any queued. Each reports a window when it has passed.
+// serve divides so many bytes among the connections that have any queued. Each reports a chunk when it has passed.
 func (n *nic) serve(room float64) (moved float64) {
 	waiting := 0.0
 	for i := range n.conns {
@@ -65,23 +72,35 @@ func (n *nic) serve(room float64) (moved float64) {
 		if c.checkAt != 0 && c.checkAt <= n.now {
 			n.report(c, 0)
 		}
-		if c.checkAt == 0 && c.queued <= 0 {
-			c.queued += window
+		switch {
+		case c.checkAt != 0:
+		case n.phase == free:
+			c.chunks = n.depth
+		default: // between pauses, a session keeps its queue short
+			c.chunks = max(c.chunks, 1)
 		}
-		if c.queued > 0 {
-			waiting += float64(i + len(n.conns)) // unequal shares keep them out of step
+		if c.chunks > 0 {
+			waiting += n.weight(i)
 		}
 	}
 	for i := range n.conns {
-		if c := &n.conns[i]; c.queued > 0 {
-			share := room * float64(i+len(n.conns)) / waiting
+		if c := &n.conns[i]; c.chunks > 0 {
+			share := room * n.weight(i) / waiting
 			moved += share
-			if c.queued -= share; c.queued <= 0 {
-				n.report(c, window)
+			if c.passed += share; c.passed >= float64(n.chunk) {
+				c.chunks, c.passed = c.chunks-1, c.passed-float64(n.chunk)
+				n.report(c, n.chunk)
 			}
 		}
 	}
 	return moved
+}
+
+func (n *nic) weight(conn int) float64 {
+	if n.inStep {
+		return 1
+	}
+	return float64(conn + len(n.conns))
 }
 
 func (n *nic) report(c *conn, bytes int) {
@@ -208,4 +227,90 @@ func TestATrialThatWasLeftOpenDoesNotHarmALaterReader(t *testing.T) {
 	n.run(2 * time.Second)
 	reader, _ := n.run(5 * time.Second)
 	assert.Greater(t, reader/0.9, 0.7)
+}
+
+// keeps returns the part of its rate that a reader keeps beside the background, once that has run for a while.
+func (n *nic) keeps(part float64) float64 {
+	n.foreground = n.reader(part)
+	n.run(5 * time.Second)
+	reader, _ := n.run(30 * time.Second)
+	return reader / part
+}
+
+// The link is busy throughout, but the meter hears of that only every 0.1 s.
+func TestAGapBetweenLumpsIsNoEmptyQueue(t *testing.T) {
+	n := newNIC(62e6, 100)
+	n.inStep, n.depth = true, 2
+	assert.Greater(t, n.keeps(0.9), 0.7)
+}
+
+func TestTrialsAreRareIfQueuesTakeLongToDrain(t *testing.T) {
+	n := newNIC(250e6, 30)
+	n.depth = 64
+	assert.Greater(t, n.keeps(0.9), 0.7)
+}
+
+func TestATrialOnASlowLinkSeesEnoughOfTheReader(t *testing.T) {
+	n := newNIC(500e3, 1)
+	n.chunk = 4 << 10
+	assert.Greater(t, n.keeps(0.5), 0.7)
+}
+
+func TestATrialOnAFastLinkOutlastsTheReadersRoundTrip(t *testing.T) {
+	n := newNIC(250e6, 1)
+	reader, seen := n.reader(0.9), make([]float64, 5*ms/tick)
+	n.foreground = func(now time.Duration, busy float64) float64 {
+		seen = append(seen[1:], busy)
+		return reader(now, seen[0])
+	}
+	got, _ := n.run(10 * time.Second)
+	assert.Greater(t, got/0.9, 0.7)
+}
+
+// This reader has so much in flight that it suffers only from a full link, and then at once.
+func TestThePaceStopsShortOfAFullLink(t *testing.T) {
+	n := newNIC(250e6, 6)
+	n.foreground = func(_ time.Duration, busy float64) float64 {
+		if busy > 0.97 {
+			return 0.1 * n.rate
+		}
+		return 0.6 * n.rate
+	}
+	got, _ := n.run(10 * time.Second)
+	assert.Greater(t, got/0.6, 0.95)
+}
+
+func TestATrialPausesATrickleOnlyBriefly(t *testing.T) {
+	n := newNIC(250e6, 1)
+	n.untilTrial(time.Second)
+	assert.LessOrEqual(t, n.conns[0].checkAt-n.now, 250*ms)
+}
+
+func TestASmallGainIsNotWorthPacing(t *testing.T) {
+	n := newNIC(250e6, 6)
+	n.foreground = func(_ time.Duration, busy float64) float64 { return n.rate * 0.5 * (1 - 0.08*busy) }
+	foreground, background := n.run(10 * time.Second)
+	assert.Greater(t, background/(1-foreground), 0.97)
+}
+
+// Its disk has limited the reader so far. Now the link does, at the same rate.
+func TestTrialsNeverBecomeTooRareForALoadThatChanges(t *testing.T) {
+	n := newNIC(250e6, 6)
+	n.foreground = steady(0.09 * n.rate)
+	n.run(100 * time.Second)
+	assert.Greater(t, n.keeps(0.9), 0.7)
+}
+
+// A session takes a while to trust its rails again. Until then, the background must not take what the reader leaves.
+func TestAReaderThatRecoversSlowlyGetsItsWholeRate(t *testing.T) {
+	n := newNIC(250e6, 6)
+	reader, trust := n.reader(0.9), 0.0
+	n.foreground = func(now time.Duration, busy float64) float64 {
+		if trust = min(trust*1.002, 1); n.phase == free {
+			trust = 0.3
+		}
+		return min(reader(now, busy), trust*n.rate)
+	}
+	got, _ := n.run(10 * time.Second)
+	assert.Greater(t, got/0.9, 0.6)
 }
