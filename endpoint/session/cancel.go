@@ -107,8 +107,8 @@ func (t *operations) abandon(o *Op) {
 	}
 }
 
-// maxCancelInterval bounds the backoff between repetitions of a Cancel.
-const maxCancelInterval = time.Second
+// maxResendInterval bounds the backoff between repetitions of a Cancel or a Retired.
+const maxResendInterval = time.Second
 
 // maxGetCancels is the number of unanswered Cancels at which those of gets wait. Only the puts in flight need a Cancel, but any
 // number of gets may.
@@ -190,7 +190,7 @@ func (q *cancelRequests) resend(now time.Duration) {
 	q.resendAt = 0
 	for c := range q.unanswered {
 		if c.resendAt <= now {
-			c.interval = min(2*c.interval, maxCancelInterval)
+			c.interval = min(2*c.interval, maxResendInterval)
 			c.resendAt = now + c.interval
 			q.s.lanes.broadcast(control{cancel: c})
 		}

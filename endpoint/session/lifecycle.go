@@ -36,6 +36,7 @@ type lifecycle struct {
 	peerQuiet   bool          // the peer's end is quiet, so its HCA applies no more of our RDMA writes
 	peerHasOurs bool          // the peer has confirmed that our end is quiet, and its final count
 	resendAt    time.Duration // when our final count is sent again; 0: no need
+	interval    time.Duration // since the previous time
 }
 
 // finalCount is what the peer had applied of our frames when it stopped reading.
@@ -92,13 +93,16 @@ func (l *lifecycle) settle(unapplied uint64) { l.settled, l.rerouted = true, una
 func (l *lifecycle) finished() bool { return l.settled && l.peerHasOurs }
 
 // resendAfter schedules the next repetition of our final count. A Retired frame is lost if its own connection fails.
-func (l *lifecycle) resendAfter(now, interval time.Duration) { l.resendAt = now + interval }
+func (l *lifecycle) resendAfter(now, interval time.Duration) {
+	l.resendAt, l.interval = now+interval, interval
+}
 
-// resendDue reports whether our final count must be repeated now, and if so schedules the next time.
-func (l *lifecycle) resendDue(now, interval time.Duration) bool {
+// resendDue reports whether our final count must be repeated now, and if so schedules the next time. That backs off, because the
+// earlier copies may only wait in a queue, which further ones would lengthen.
+func (l *lifecycle) resendDue(now time.Duration) bool {
 	if l.resendAt == 0 || l.resendAt > now {
 		return false
 	}
-	l.resendAfter(now, interval)
+	l.resendAfter(now, min(2*l.interval, maxResendInterval))
 	return true
 }

@@ -3,7 +3,7 @@ package session
 import "time"
 
 // This file slows supervision down while either process is overloaded (rule 32). Answers are then late on every rail, so a recall or a
-// heartbeat finds no better one, and only adds to the work that makes them late.
+// heartbeat finds no better one, and only adds to the work that makes them late. The same holds while other sessions fill all links.
 
 const (
 	// allowanceOffset leaves a healthy process, whose answers vary by a millisecond or so, without an allowance.
@@ -41,9 +41,11 @@ func (o *overload) addTrip(now, sentAt, delay time.Duration) {
 		o.answeredAt = now
 	}
 	o.trips[1] = min(o.trips[1], delay)
-	o.delay = min(max(min(o.trips[0], o.trips[1]), o.delay*3/4), maxLateness/3)
-	o.fadedAt = now
+	o.delay = min(max(min(o.trips[0], o.trips[1]), o.delay), maxLateness/3)
 }
+
+// age precedes each reply.
+func (o *overload) age(now time.Duration) { o.delay, o.fadedAt = o.delay*3/4, now }
 
 // fade ages the estimate by the time that has passed without a reply.
 func (o *overload) fade(now time.Duration) {
@@ -75,12 +77,12 @@ func (g *Generation) noteTrip(p ping) {
 	s := g.s
 	trip := s.now - p.at
 	usual := g.least.add(s.now, trip) * 3 / 2 // a long path varies by itself
-	delay := trip - usual - s.cfg.AckDelay
-	if max(p.inFlight, g.lane.BytesIn-p.bytesIn) > inlineOp || g.sampling.paddedAt > p.at { // a queue on the path may explain it
-		delay = 0
-	}
 	before := s.overload.allowance()
-	s.overload.addTrip(s.now, p.at, delay)
+	s.overload.age(s.now)
+	// If the session's own bytes may explain the trip, it shows neither that answers are late nor that they are prompt.
+	if max(p.inFlight, g.lane.BytesIn-p.bytesIn) <= inlineOp && g.sampling.paddedAt <= p.at {
+		s.overload.addTrip(s.now, p.at, trip-usual-s.cfg.AckDelay)
+	}
 	s.followAllowance(before)
 }
 

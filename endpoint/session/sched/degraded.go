@@ -112,7 +112,8 @@ func (p *Path) stuck(now time.Duration) bool {
 	age := now - p.markedAt
 	return p.acked < p.mark && age >= patience && slices.ContainsFunc(p.s.carriers, func(q *Path) bool {
 		works := q.acked >= q.mark || now-q.markedAt < age/progressFactor
-		return works && float64(p.backlog())*q.perByte*overtakeFactor+q.stall() < age.Seconds()
+		takes := q.rtt.typical.Seconds() + float64(p.backlog())*q.perByte
+		return works && takes*overtakeFactor+q.stall() < age.Seconds()
 	})
 }
 

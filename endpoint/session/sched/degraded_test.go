@@ -163,6 +163,18 @@ func TestDataIsNotSentAgainForASmallGain(t *testing.T) {
 	}
 }
 
+func TestAPathBehindALongQueueOvertakesNoOther(t *testing.T) {
+	w, l := newPinged(2, ms/10)
+	w.saturate(w.links[1], fast)
+	for range recentPings {
+		w.links[1].Pinged(500*ms, 0)
+	}
+	l.Sent(w.now, fast/10, 0)
+	l.queue = fast / 10
+	w.Review(w.now+time.Second, 0)
+	assert.False(t, l.Overtaken())
+}
+
 func TestAPausedHostMakesNoPathOvertakeAnother(t *testing.T) {
 	w, first := newPinged(2, ms/10)
 	for _, l := range w.links {

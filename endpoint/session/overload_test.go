@@ -1,0 +1,28 @@
+package session
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestAPingBehindOurOwnDataOnlyAgesTheAllowance(t *testing.T) {
+	h := newRecallRig(t, 0)
+	g := h.gens[0][0]
+	s := g.s
+	answerLate := func(inFlight uint64) {
+		p := ping{at: s.now, inFlight: inFlight, bytesIn: g.lane.BytesIn}
+		s.now += 50 * time.Millisecond
+		g.noteTrip(p)
+	}
+	answerLate(0)
+	answerLate(1 << 20)
+	assert.Zero(t, s.OverloadAllowance())
+	answerLate(0)
+	assert.Greater(t, s.OverloadAllowance(), 50*time.Millisecond, "two late trips, and none in between that was prompt")
+	for range 20 {
+		answerLate(1 << 20)
+	}
+	assert.Zero(t, s.OverloadAllowance())
+}
