@@ -94,10 +94,15 @@ func judgeCrowd(s steergen.Site, verbose bool) verdict {
 	case steergen.SlowClients:
 		floor("slow links carry", v.Rates[0]/payloadRate(s), slowLinksFloor)
 	default:
-		other.Rails = slices.SortedStableFunc(slices.Values(s.Rails), func(a, b steergen.Rail) int { return cmp.Compare(b.Rate, a.Rate) })
-		floor("a lone client keeps", v.Rates[0]/playCrowd(other, false).Rates[0], loneFloor)
+		floor("a lone client keeps", v.Rates[0]/playCrowd(fastestFirst(s), false).Rates[0], loneFloor)
 	}
 	return v
+}
+
+// fastestFirst returns the site with its NICs in the order that suits a release which prefers the first.
+func fastestFirst(s steergen.Site) steergen.Site {
+	s.Rails = slices.SortedStableFunc(slices.Values(s.Rails), func(a, b steergen.Rail) int { return cmp.Compare(b.Rate, a.Rate) })
+	return s
 }
 
 // payloadRate returns what TCP carries on the site's equal rails.

@@ -31,6 +31,18 @@ func TestAReaderGetsAllItsRailsBackFromARebuild(t *testing.T) {
 	}
 }
 
+// The Acks of 132 peers come in lumps, and the reader needs a second to recover from their queue.
+func TestAReaderKeepsItsRateBesideAHundredPeers(t *testing.T) {
+	skipIfTooSlow(t)
+	assert.Empty(t, judgeCrowd(steergen.NewCrowdSite(20251), false).missed)
+}
+
+// Each client finds the others' queue on every rail, where a recall gains nothing.
+func TestManyClientsFillSlowLinks(t *testing.T) {
+	skipIfTooSlow(t)
+	assert.Empty(t, judgeCrowd(steergen.NewCrowdSite(20288), false).missed)
+}
+
 // The first NIC is the only one that these sessions have measured, beside each other.
 func TestDividedRepliesLeaveACrowdedNIC(t *testing.T) {
 	skipIfTooSlow(t)
