@@ -20,8 +20,9 @@ const (
 	minPeriod, maxPeriod = 10 * time.Millisecond, 200 * time.Millisecond
 	periodBytes          = 256 << 10
 	windowPeriods        = 4
-	// Queues may take drainPeriods to drain. Pacing lasts paceTrials times as long as the foreground has suffered for its trial.
-	drainPeriods, paceTrials = 128, 32
+	// Queues may take drainPeriods to drain. Pacing lasts paceTrials times as long as the foreground has suffered for its trial. The first
+	// time it has 1/firstPart of that, because a foreground that has just begun gains by itself.
+	drainPeriods, paceTrials, firstPart = 128, 32, 4
 	// A trial that has failed has left the NICs idle for a period. It is repeated after firstRetry periods. That doubles up to lastRetry,
 	// until the foreground doubles.
 	firstRetry, lastRetry = 32, 256
@@ -60,6 +61,7 @@ type Meter struct {
 	until      time.Duration // when the phase ends at the latest; while free, when the next trial is due
 	triedAt    time.Duration // when the latest trial began
 	retry      int           // the periods that the latest retry has waited
+	confirmed  bool          // the foreground has gained throughout the latest pacing
 
 	// The rates of the foreground and of all traffic in the latest free windows. The highest count, since traffic comes in bursts.
 	before, totals [4]float64
@@ -175,7 +177,11 @@ func (m *Meter) endTrial(now time.Duration) {
 		m.giveUp(now)
 		return
 	}
-	m.until = now + paceTrials*(windowPeriods*m.period+drained)
+	span := paceTrials * (windowPeriods*m.period + drained)
+	if !m.confirmed {
+		span /= firstPart
+	}
+	m.until = now + span
 	m.makeRoom(0)
 	m.paid -= m.allowed * m.period.Seconds() // the foreground's first pings find empty queues
 }
@@ -194,7 +200,7 @@ func (m *Meter) adjust(now time.Duration) {
 	case !m.gains():
 		m.giveUp(now)
 	case now >= m.until:
-		m.phase, m.peak, m.retry = free, m.alone, 0
+		m.phase, m.confirmed, m.peak, m.retry = free, true, m.alone, 0
 	case clearlyAbove(foreground, m.alone): // it is still growing, so its rate alone is not known yet
 		m.makeRoom(foreground)
 	default:
@@ -225,5 +231,6 @@ func (m *Meter) gains() bool {
 
 func (m *Meter) giveUp(now time.Duration) {
 	m.retry = min(max(2*m.retry, firstRetry), lastRetry)
-	m.phase, m.peak, m.until = free, slices.Max(m.before[:]), now+time.Duration(m.retry)*m.period
+	m.phase, m.confirmed, m.until = free, false, now+time.Duration(m.retry)*m.period
+	m.peak = slices.Max(m.before[:])
 }

@@ -286,6 +286,17 @@ func TestATrialPausesATrickleOnlyBriefly(t *testing.T) {
 	assert.LessOrEqual(t, n.conns[0].checkAt-n.now, 250*ms)
 }
 
+// TCP doubles a transfer's window just when the trial begins. From then on, its rate varies by itself.
+func TestASlowStartCostsTheBackgroundLittle(t *testing.T) {
+	n := newNIC(250e6, 6)
+	for n.foreground = steady(0.1 * n.rate); n.phase != trying; {
+		n.run(tick)
+	}
+	n.foreground = func(now time.Duration, _ float64) float64 { return n.rate * (0.16 + 0.04*float64(now/(80*ms)%2)) }
+	foreground, background := n.run(2 * time.Second)
+	assert.Greater(t, background/(1-foreground), 0.75)
+}
+
 func TestASmallGainIsNotWorthPacing(t *testing.T) {
 	n := newNIC(250e6, 6)
 	n.foreground = func(_ time.Duration, busy float64) float64 { return n.rate * 0.5 * (1 - 0.08*busy) }
