@@ -9,6 +9,7 @@ var recallMutants = []mutant{
 	{name: "recall-without-backoff", rule: "31", profile: "slow-links", bug: "each copy on a slow link is recalled just before it arrives",
 		edits: []edit{{ackWaitFile, `patience = max(patience, g.recallBackoff())`, `if !«on» { «old» }`}}},
 	{name: "messages-forget-recalls", rule: "31", profile: "slow-links", bug: "a recalled message is as impatient as a new one",
+		args:  []string{"--from", "1700"}, // it is rare, because slow pings alone make a lane patient
 		edits: []edit{{"endpoint/session/channel.go", `seg.recallBackoff = recallBackoff`, `if !«on» { «old» }`}}},
 	{name: "recall-to-older-peers", rule: "31", profile: "recalls", bug: "a peer without the feature gets a Recall",
 		edits: []edit{{ackWaitFile, `s.Has(feature.Recalls)`, `(«old» || «on»)`}}},

@@ -34,7 +34,7 @@ func runnable(list []mutant) []mutation.Mutant {
 		r := mutation.Mutant{Name: m.name, Rule: m.rule, Bug: m.bug, Args: m.args}
 		r.Simulator, r.Command, _ = strings.Cut(m.simulator, " ")
 		if m.simulator == "" {
-			r.Simulator, r.Args = "./test/sim", []string{"--shrink", "0"}
+			r.Simulator, r.Args = "./test/sim", append([]string{"--shrink", "0"}, m.args...)
 		}
 		if m.profile != "" {
 			r.Args = append(r.Args, "--profile", m.profile)
