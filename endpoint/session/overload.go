@@ -40,9 +40,12 @@ func (o *overload) addTrip(now, sentAt, delay time.Duration) {
 		o.trips = [2]time.Duration{o.trips[1], delay}
 		o.answeredAt = now
 	}
-	o.trips[1] = min(o.trips[1], delay)
+	o.boundTrip(delay)
 	o.delay = min(max(min(o.trips[0], o.trips[1]), o.delay), maxLateness/3)
 }
+
+// boundTrip records a reply that cannot show that answers are late, but only that they are no later than delay.
+func (o *overload) boundTrip(delay time.Duration) { o.trips[1] = min(o.trips[1], delay) }
 
 // age precedes each reply.
 func (o *overload) age(now time.Duration) { o.delay, o.fadedAt = o.delay*3/4, now }
@@ -77,11 +80,13 @@ func (g *Generation) noteTrip(p ping) {
 	s := g.s
 	trip := s.now - p.at
 	usual := g.least.add(s.now, trip) * 3 / 2 // a long path varies by itself
+	delay := trip - usual - s.cfg.AckDelay
 	before := s.overload.allowance()
 	s.overload.age(s.now)
-	// If the session's own bytes may explain the trip, it shows neither that answers are late nor that they are prompt.
-	if max(p.inFlight, g.lane.BytesIn-p.bytesIn) <= inlineOp && g.sampling.paddedAt <= p.at {
-		s.overload.addTrip(s.now, p.at, trip-usual-s.cfg.AckDelay)
+	if max(p.inFlight, g.lane.BytesIn-p.bytesIn) > inlineOp || g.sampling.paddedAt > p.at { // the session's own bytes may explain it
+		s.overload.boundTrip(delay)
+	} else {
+		s.overload.addTrip(s.now, p.at, delay)
 	}
 	s.followAllowance(before)
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestAPingBehindOurOwnDataOnlyAgesTheAllowance(t *testing.T) {
+func TestALatePingBehindOurOwnDataOnlyAgesTheAllowance(t *testing.T) {
 	h := newRecallRig(t, 0)
 	g := h.gens[0][0]
 	s := g.s
@@ -25,4 +25,21 @@ func TestAPingBehindOurOwnDataOnlyAgesTheAllowance(t *testing.T) {
 		answerLate(1 << 20)
 	}
 	assert.Zero(t, s.OverloadAllowance())
+}
+
+// An allowance would delay the recall if the busy rail fell silent.
+func TestOneSlowRailBesideBulkGivesNoAllowance(t *testing.T) {
+	h := newRecallRig(t, 0)
+	busy, slow := h.gens[0][0], h.gens[1][0]
+	s := busy.s
+	answer := func(g *Generation, trip time.Duration, inFlight uint64) {
+		p := ping{at: s.now, inFlight: inFlight, bytesIn: g.lane.BytesIn}
+		s.now += trip
+		g.noteTrip(p)
+	}
+	for range 3 {
+		answer(slow, 50*time.Millisecond, 0)
+		assert.Zero(t, s.OverloadAllowance())
+		answer(busy, time.Millisecond, 1<<20)
+	}
 }

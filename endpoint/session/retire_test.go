@@ -37,3 +37,13 @@ func TestARepeatedRetiredIsAnsweredOnlyOnItsOwnLane(t *testing.T) {
 		assert.Equal(t, first, takeControl(other))
 	}
 }
+
+// Its HCA hangs, so no handshake carries the count, and the next repetition may be a second away.
+func TestANewConnectionRepeatsTheCountOfAHaltedOne(t *testing.T) {
+	h := newRig(t, 1, 0)
+	halted := h.gens[0][0]
+	halted.Halted(h.now)
+	require.False(t, halted.life.quiet())
+	fresh := h.s[0].Lane(1).Attach(h.now, 3, nil)
+	assert.Contains(t, fresh.ctl.frames, control{retired: halted})
+}
