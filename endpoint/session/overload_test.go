@@ -43,3 +43,15 @@ func TestOneSlowRailBesideBulkGivesNoAllowance(t *testing.T) {
 		answer(busy, time.Millisecond, 1<<20)
 	}
 }
+
+func TestAQueueOnAllRailsLengthensThePatienceOnlyOnce(t *testing.T) {
+	h := newRecallRig(t, 0)
+	l := h.s[0].Lane(0)
+	l.path.Pinged(time.Millisecond/10, 0)
+	l.s.overload.delay = 50 * time.Millisecond
+	before := l.ackPatience()
+	for range 3 {
+		l.path.Pinged(50*time.Millisecond, 0)
+	}
+	assert.InDelta(t, before, l.ackPatience(), float64(time.Millisecond))
+}
