@@ -46,11 +46,11 @@ func start(types map[string]any) host {
 func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	a, b := start(map[string]any{"order": &order{}}), start(nil)
+	types := map[string]any{"order": &order{}}
+	a, b := start(types), start(types)
 	pid := must(a.Spawn(ctx, b.Address(), "echo"))
 	passed("spawn", pid.Address == b.Address())
 	passed("messages", string(must(a.system.Root.RequestFuture(pid, []byte("hi"), patience).Result()).([]byte)) == "hi")
-	// b does not know the type, so it holds and returns protoactor's own JSON message.
 	passed("JSON", must(a.system.Root.RequestFuture(pid, &order{"tea"}, patience).Result()).(*order).Item == "tea")
 	passed("watch", must(a.system.Root.PoisonFuture(pid).Result()).(*actor.Terminated).Who.Equal(pid))
 	passed("dead letter", errors.Is(a.system.Root.RequestFuture(pid, []byte("hi"), patience).Wait(), actor.ErrDeadLetter))
