@@ -1,7 +1,7 @@
 // The compatibility guards, in a module of their own, so that the library does not depend on apidiff.
 module railyard/test/compat
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/stretchr/testify v1.12.1

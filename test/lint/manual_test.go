@@ -60,7 +60,7 @@ func TestTheManualListsEveryEvent(t *testing.T) {
 	assert.ElementsMatch(t, kinds, rows(prose(pageAt(t, "docs/reference/events.md")), "events"))
 }
 
-// go doc of Go 1.26 cannot show an example, so a name alone is of no use.
+// A reader of a guide should reach an example with one click.
 func TestTheGuidesLinkToTheirExamples(t *testing.T) {
 	mention := regexp.MustCompile("`(Example[A-Z]\\w*)`(?:\\]\\(([^)]+)\\))?")
 	count := 0

@@ -115,7 +115,7 @@ type tester struct {
 
 // run gives the names of the tests that failed; none with an error: it was something else.
 func (t tester) run(ctx context.Context, flags []string, packages ...string) (failed []string, err error) {
-	args := append([]string{"test", "-modfile=" + t.modfile, "-count=1", "-timeout", packageLimit.String()}, flags...)
+	args := append([]string{"test", "-modfile=" + t.modfile, "-mod=mod", "-count=1", "-timeout", packageLimit.String()}, flags...)
 	if t.verbose {
 		args = append(args, "-v")
 	}
