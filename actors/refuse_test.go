@@ -21,11 +21,11 @@ import (
 func foreign(t testing.TB, pkg, name string, value []byte) proto.Message {
 	t.Helper()
 	file, err := protodesc.NewFile(&descriptorpb.FileDescriptorProto{
-		Name: proto.String(pkg + "/" + name + ".proto"), Package: proto.String(pkg), Syntax: proto.String("proto3"),
+		Name: new(pkg + "/" + name + ".proto"), Package: new(pkg), Syntax: new("proto3"),
 		MessageType: []*descriptorpb.DescriptorProto{{
-			Name: proto.String(name),
+			Name: new(name),
 			Field: []*descriptorpb.FieldDescriptorProto{{
-				Name: proto.String("value"), Number: proto.Int32(1),
+				Name: new("value"), Number: proto.Int32(1),
 				Type:  descriptorpb.FieldDescriptorProto_TYPE_BYTES.Enum(),
 				Label: descriptorpb.FieldDescriptorProto_LABEL_OPTIONAL.Enum(),
 			}},

@@ -34,8 +34,7 @@ func (g *goroutineGroup) start(f func()) {
 			f()
 			return nil
 		})
-		var bug *rail.PanicError
-		if errors.As(err, &bug) {
+		if bug, ok := errors.AsType[*rail.PanicError](err); ok {
 			g.log.Error("internal panic in a node goroutine", zap.Error(err), zap.ByteString("stack", bug.Stack))
 		}
 	}()

@@ -85,7 +85,7 @@ func TestReadInterfaceFromSysfs(t *testing.T) {
 
 func TestRoutableAddressesListIPv4AndStableOnesFirst(t *testing.T) {
 	var list []nic.Address
-	for _, s := range strings.Fields("~fd00::7/64 fd00::1/64 fe80::1/64 10.1.2.100/32 ~10.1.9.9/24 10.1.2.3/24 169.254.0.1/16 127.0.0.1/8") {
+	for s := range strings.FieldsSeq("~fd00::7/64 fd00::1/64 fe80::1/64 10.1.2.100/32 ~10.1.9.9/24 10.1.2.3/24 169.254.0.1/16 127.0.0.1/8") {
 		text, transient := strings.CutPrefix(s, "~")
 		list = append(list, nic.Address{Prefix: netip.MustParsePrefix(text), Transient: transient})
 	}

@@ -57,12 +57,10 @@ type Classed interface {
 
 // Classify returns the failure class of err. An unknown error is transient, which at worst costs another dial.
 func Classify(err error) supervision.Class {
-	var failure *supervision.Failure
-	if errors.As(err, &failure) {
+	if failure, ok := errors.AsType[*supervision.Failure](err); ok {
 		return failure.Class
 	}
-	var classed Classed
-	if errors.As(err, &classed) {
+	if classed, ok := errors.AsType[Classed](err); ok {
 		return classed.FailureClass()
 	}
 	var panicked *PanicError

@@ -65,8 +65,7 @@ func typedFailure(reason any) (Failure, bool) {
 	if !ok {
 		return Failure{}, false
 	}
-	var failure *Failure
-	if errors.As(err, &failure) {
+	if failure, ok := errors.AsType[*Failure](err); ok {
 		if failure == nil {
 			return Failure{Class: Bug, Err: errNilFailure}, true
 		}

@@ -45,8 +45,7 @@ func malformed(k Kind, format string, args ...any) error {
 
 // reason gives an error's own words without the frame in which it was found.
 func reason(err error) string {
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Reason
 	}
 	return err.Error()

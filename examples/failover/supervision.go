@@ -119,8 +119,7 @@ func (w *watcher) words(e rail.Event) string {
 	case rail.RailDown:
 		// The failure names both cards, so that somebody can go and look; its class says whose fault it was.
 		cause := e.Cause
-		var f *supervision.Failure
-		if errors.As(cause, &f) {
+		if f, ok := errors.AsType[*supervision.Failure](cause); ok {
 			cause = f.Err
 		}
 		return fmt.Sprintf("%s is down, a %s failure: %v", name, e.Class, cause)

@@ -129,7 +129,7 @@ func (k kind) Listen(_ context.Context, b rail.Binding) (rail.Listener, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	address := b.Address
-	if port := strings.TrimSuffix(address, ":0"); port != address {
+	if port, ok := strings.CutSuffix(address, ":0"); ok {
 		n.lastPort++
 		address = port + ":" + strconv.Itoa(n.lastPort)
 	}

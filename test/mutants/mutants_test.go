@@ -45,7 +45,7 @@ func TestEachRuleHasAMutant(t *testing.T) {
 	for _, m := range mutants() {
 		broken[m.rule] = true
 	}
-	for _, rule := range strings.Fields("1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 P3 P4 P8") {
+	for rule := range strings.FieldsSeq("1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 P3 P4 P8") {
 		assert.NotEqual(t, elsewhere[rule] != "", broken[rule], "rule %s needs a mutant, or a reason why there is none; not both", rule)
 	}
 }

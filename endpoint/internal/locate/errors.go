@@ -146,8 +146,7 @@ func (s *searchError) Is(target error) bool {
 func (s *searchError) As(target any) bool { return errors.As(errors.Join(s.failures...), target) }
 
 func refusedEverywhere(err error) bool {
-	var nested *searchError
-	if errors.As(err, &nested) {
+	if nested, ok := errors.AsType[*searchError](err); ok {
 		return nested.Is(ErrAllRefused)
 	}
 	return errors.Is(err, syscall.ECONNREFUSED)

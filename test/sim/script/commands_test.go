@@ -453,7 +453,7 @@ func cmdRepeat(w *world, c call) {
 	before := w.take()
 	for i := range rounds {
 		w.said = nil
-		for _, line := range strings.Split(strings.Join(c.word[1:], " "), ";") {
+		for line := range strings.SplitSeq(strings.Join(c.word[1:], " "), ";") {
 			w.do(strings.NewReplacer("#", string(rune('A'+i)), "%", strconv.Itoa(i)).Replace(line))
 			w.check()
 		}

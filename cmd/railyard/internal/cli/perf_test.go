@@ -44,7 +44,7 @@ func TestPerfForPeople(t *testing.T) {
 	code, out, errOut := tool(t.Context(), "perf", "put-lat", "--time", "300ms")
 	require.Equal(t, codeWell, code, errOut)
 	assert.Contains(t, out, "p99.9")
-	for _, line := range strings.Split(out, "\n") {
+	for line := range strings.SplitSeq(out, "\n") {
 		assert.LessOrEqual(t, len(line), 80)
 	}
 }

@@ -87,7 +87,7 @@ func TestTableFitsTheTerminalAndIsDrawnOver(t *testing.T) {
 		p.say("%s", strings.Repeat("x", 200))
 	}
 	text := out.String()
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		if at := strings.LastIndex(line, "\x1b[J"); at >= 0 {
 			line = line[at+len("\x1b[J"):]
 		}

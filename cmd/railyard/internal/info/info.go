@@ -176,7 +176,7 @@ func wrapWith(b *strings.Builder, text, indent string, width int) {
 		}
 		line = ""
 	}
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		word = escape.Text(word)
 		if line != "" && len(line)+1+len(word) > room {
 			flush()

@@ -101,7 +101,7 @@ func TestReport(t *testing.T) {
 func TestTextFitsAndIsAligned(t *testing.T) {
 	for _, width := range []int{1, 40, 80, 500} {
 		text := New(host, rdma).Text(width)
-		for _, line := range strings.Split(text, "\n") {
+		for line := range strings.SplitSeq(text, "\n") {
 			assert.LessOrEqual(t, len(line), max(width, 60), "%q", line)
 		}
 	}
@@ -157,7 +157,7 @@ func TestLimitsThatAreTooLowComeWithAHint(t *testing.T) {
 	assert.Contains(t, text, "locked memory")
 	assert.Contains(t, text, "8 MiB")
 	assert.Contains(t, text, "LimitNOFILE=65536")
-	for _, line := range strings.Split(text, "\n") {
+	for line := range strings.SplitSeq(text, "\n") {
 		assert.LessOrEqual(t, len(line), 80, "%q", line)
 	}
 }

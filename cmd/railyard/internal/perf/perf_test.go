@@ -194,7 +194,7 @@ func TestTimelineHasRunningTotals(t *testing.T) {
 	require.Greater(t, len(lines), 20)
 	for _, line := range lines {
 		var row []int64
-		for _, word := range strings.Fields(line) {
+		for word := range strings.FieldsSeq(line) {
 			n, err := strconv.ParseInt(word, 10, 64)
 			require.NoError(t, err)
 			row = append(row, n)

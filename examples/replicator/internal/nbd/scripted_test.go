@@ -3,6 +3,7 @@ package nbd
 import (
 	"context"
 	"io"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -117,12 +118,7 @@ func (d *scripted) Ended(conn uint64) {
 func (d *scripted) hasEnded(conn uint64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, e := range d.ended {
-		if e == conn {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(d.ended, conn)
 }
 
 // next gives the next call that is held.

@@ -24,7 +24,7 @@ func TestAPastLeavesTheProgramAsItIs(t *testing.T) {
 func TestSampleOfDocumentsHasEveryValueOfEveryAxis(t *testing.T) {
 	all, short := make(map[string]bool), make(map[string]bool)
 	for _, c := range slices.DeleteFunc(Table(), func(c Cell) bool { return !c.Documents }) {
-		for _, value := range strings.Split(c.String(), "/") {
+		for value := range strings.SplitSeq(c.String(), "/") {
 			all[value] = true
 			if c.Short() {
 				short[value] = true
@@ -37,7 +37,7 @@ func TestSampleOfDocumentsHasEveryValueOfEveryAxis(t *testing.T) {
 func TestShortTableHasEveryValueOfEveryAxis(t *testing.T) {
 	all, short := make(map[string]bool), make(map[string]bool)
 	for _, c := range Table() {
-		for _, value := range strings.Split(c.String(), "/") {
+		for value := range strings.SplitSeq(c.String(), "/") {
 			all[value] = true
 			if c.Short() {
 				short[value] = true
