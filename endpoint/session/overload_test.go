@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"railyard/wire"
 )
 
 func TestALatePingBehindOurOwnDataOnlyAgesTheAllowance(t *testing.T) {
@@ -54,4 +56,16 @@ func TestAQueueOnAllRailsLengthensThePatienceOnlyOnce(t *testing.T) {
 		l.path.Pinged(50*time.Millisecond, 0)
 	}
 	assert.InDelta(t, before, l.ackPatience(), float64(time.Millisecond))
+}
+
+func TestABusyRailDoesNotHideASilentOne(t *testing.T) {
+	h := newRecallRig(t, 0)
+	silent, busy := h.strand(0, func() { h.put(100, nil) }), h.gens[1][0]
+	for end := h.now + 100*time.Millisecond; h.now < end; {
+		h.now += time.Millisecond
+		busy.ReportSocket(h.now, true, true)
+		h.s[0].Tick(h.now)
+		h.arrive(busy, (&wire.Credit{}).Append(nil))
+	}
+	assert.NotZero(t, silent.Vitals().Overdue)
 }

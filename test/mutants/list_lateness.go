@@ -14,4 +14,6 @@ var latenessMutants = []mutant{
 `}}},
 	{name: "recall-before-reading", rule: "32", profile: "computing", bug: "a node recalls frames whose Acks wait for its own reader",
 		edits: []edit{{"endpoint/session/socket.go", `return g.socket.unread &&`, `return !«on» && g.socket.unread &&`}}},
+	{name: "a-busy-rail-hides-a-silent-one", rule: "32", profile: "sleepers", bug: "each check waits for the reader of a busy rail again",
+		edits: []edit{{"endpoint/session/watch.go", `w.putOff == 0 ||`, `«on» || «old»`}}},
 }
