@@ -181,7 +181,8 @@ func TestStreamWaitsAtMaxOpen(t *testing.T) {
 				got <- all
 			}()
 			for piece := range slices.Chunk(want, DefaultStreamWindow/2) {
-				for !errors.Is(e.StartPut(region.Key(), 0, source).Err(), rma.ErrWindowFull) {
+				// Without the fence, two rails would write the same bytes at once.
+				for !errors.Is(e.StartPut(region.Key(), 0, source, rma.Fence()).Err(), rma.ErrWindowFull) {
 					require.NoError(t, e.Err())
 				}
 				_, err := near.Write(piece)

@@ -134,7 +134,7 @@ func TestClassOf(t *testing.T) {
 		{ErrRefused, Peer},
 		{&PanicError{Value: 3}, Bug},
 		{&PanicError{Value: io.EOF}, Bug},
-		{fmt.Errorf("transport: %w", &Failure{Class: Bug, Err: io.EOF}), Bug},
+		{fmt.Errorf("transport: %w", error(&Failure{Class: Bug, Err: io.EOF})), Bug},
 		{&Failure{Class: Path}, Path},
 		{Failure{Class: Path, Err: io.EOF}, Path},
 		{(*Failure)(nil), Bug},
@@ -152,7 +152,7 @@ func TestClassify(t *testing.T) {
 	assert.Equal(t, Failure{Rail: "other", Class: Path, Err: io.EOF, At: time.Second}, f)
 	assert.Zero(t, typed.At, "the panic's own value is not written to")
 	assert.Equal(t, f, Classify(*typed, known))
-	assert.Equal(t, f, Classify(fmt.Errorf("wrapped: %w", typed), known))
+	assert.Equal(t, f, Classify(fmt.Errorf("wrapped: %w", error(typed)), known))
 
 	early := *typed
 	early.At = ms
