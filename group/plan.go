@@ -10,8 +10,8 @@ import (
 const (
 	// maxTeam bounds the nodes that all connect to each other.
 	maxTeam = 16
-	// A relay passes its last piece on while the origin has nothing left to send, so each relay should have manyPieces. But each piece
-	// costs a call and a get. Below cheapPiece that takes more CPU time than the bytes do, and a relay has only fewPieces.
+	// A relay passes its last piece on when the origin is done, and a late one is noticed after two, so each should have manyPieces. But
+	// below cheapPiece, a piece's call and get cost more CPU time than its bytes. A relay then has fewPieces, or more in a large team.
 	fewPieces, manyPieces          = 8, 32
 	minPiece, cheapPiece, maxPiece = 32 << 10, 128 << 10, 1 << 20
 )
@@ -56,7 +56,7 @@ func (p *plan) pieceSize() int {
 	if team <= 1 { // nobody waits for a relay
 		return maxPiece
 	}
-	size := max(min(p.size/team/fewPieces, cheapPiece), p.size/team/manyPieces) / minPiece * minPiece
+	size := max(min(p.size/team/max(fewPieces, team), cheapPiece), p.size/team/manyPieces) / minPiece * minPiece
 	return min(max(size, minPiece), maxPiece, (p.size+1)/2) // the relay of an only piece could be slow unnoticed
 }
 
