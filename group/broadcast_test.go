@@ -173,6 +173,22 @@ func TestTheSenderSendsTheDataAboutOnce(t *testing.T) {
 	})
 }
 
+func TestABroadcastOverASlowLinkLetsTheOwnersCallsPass(t *testing.T) {
+	inWorld(t, 4, func(t *testing.T, w *world) {
+		w.Limit(0, 125_000, 125_000)
+		g := w.live(1, 2, 3)
+		done := make(chan error, 1)
+		go func() { done <- w.broadcast(g, 1, 1<<20) }()
+		var slowest time.Duration
+		for len(done) == 0 {
+			time.Sleep(100 * time.Millisecond)
+			slowest = max(slowest, timed(func() { must(group.AskAll[[]byte](w.within(time.Minute), g, which)) }))
+		}
+		require.NoError(t, <-done)
+		require.Less(t, slowest, 2*time.Second, "the whole version takes over 4 s")
+	})
+}
+
 // sentByOwner returns the bytes that node 0 has sent to the other nodes.
 func (w *world) sentByOwner(nodes int) (sent uint64) {
 	for node := 1; node < nodes; node++ {

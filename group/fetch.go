@@ -40,7 +40,7 @@ type supply struct {
 	// Owner of the rest: the transfer.
 	queue        []*order // those that have yet to be requested, among some that have moved on
 	open, window int      // the fetches in progress, and their limit
-	least        int      // the first window
+	least        int      // the window on a short, fast path
 	left         int      // the orders that it has
 }
 
@@ -96,12 +96,18 @@ func (s *supply) fetch(ctx context.Context, piece int) (took time.Duration, err 
 }
 
 // adapt widens the window after a get that has hardly queued, and otherwise takes that back. A get takes up to two round trips.
+// The origin's window is at most the gets that would pass within maxQueue, at the pace of this one.
 func (s *supply) adapt(took time.Duration) {
-	if took < 5*s.roundTrip/2 {
-		s.window++
-	} else {
-		s.window = max(s.window-1, s.least, 1+s.rails/railsPerPiece)
+	queued := took - 5*s.roundTrip/2
+	if queued < 0 {
+		s.window = max(s.window+1, s.least)
+		return
 	}
+	window := max(s.window-1, s.least, 1+s.rails/railsPerPiece)
+	if s.host == (hostID{}) {
+		window = min(window, max(1, int(time.Duration(s.open+1)*maxQueue/(queued+1))))
+	}
+	s.window = window
 }
 
 // fetch fills the memory, in one transfer after each stop.

@@ -12,9 +12,12 @@ import (
 )
 
 const (
-	// A team begins with minFlight bytes in flight from the origin, and at least two pieces for each relay. With more, the origin serves
-	// some relays long before the others, and requests wait behind data. On a long path, a window grows to at most maxFlight.
+	// A team has minFlight bytes in flight from the origin, and at least two pieces for each relay. With more, the origin serves some
+	// relays long before the others, and requests wait behind data. On a long path, a window grows to at most maxFlight.
 	minFlight, maxFlight = 1 << 20, 32 << 20
+	// On a slow link even minFlight would hold up the owner's calls for seconds. So a team begins with firstFlight, or a piece for each
+	// relay, and keeps the origin's queue below maxQueue if it can.
+	firstFlight, maxQueue = 256 << 10, 200 * time.Millisecond
 	// A peer's piece takes a call and a get, and most pieces have yet to arrive there. So its window is peerWindows times the origin's.
 	peerWindows = 8
 	// A node that has no working rail to any of its sources after unconnectedAfter tries the origin, since a firewall may separate them.
@@ -118,11 +121,13 @@ func (t *transfer) move(o *order, to *supply) {
 
 func (t *transfer) supply(host hostID) *supply {
 	if t.supplies[host] == nil {
-		window := max(2, minFlight/(t.pieceSize*max(len(t.offer.Role.Team), 1)))
+		round := t.pieceSize * max(len(t.offer.Role.Team), 1)
+		window, least := max(1, firstFlight/round), max(2, minFlight/round)
 		if host != (hostID{}) {
-			window *= peerWindows
+			least *= peerWindows
+			window = least
 		}
-		t.supplies[host] = &supply{replica: t.replica, host: host, window: window, least: window, connected: make(chan struct{})}
+		t.supplies[host] = &supply{replica: t.replica, host: host, window: window, least: least, connected: make(chan struct{})}
 	}
 	return t.supplies[host]
 }
