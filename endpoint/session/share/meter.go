@@ -130,6 +130,7 @@ func (m *Meter) review(now time.Duration) {
 	case trying:
 		if draining := float64(m.background*gainPart) > m.total()*m.period.Seconds(); draining && now < m.until {
 			m.measure(now)
+			m.clearings.Add(1) // a reader that still avoids a NIC would show no gain
 		} else if elapsed >= m.period {
 			m.endTrial(now)
 		}
@@ -167,6 +168,7 @@ func (m *Meter) considerTrial(now time.Duration) {
 		m.period = min(max(seconds(periodBytes/m.total()+float64(round)/background), minPeriod), maxPeriod)
 		m.phase, m.triedAt, m.until = trying, now, now+drainPeriods*m.period
 		m.allowed, m.paid = 0, m.owed
+		m.clearings.Add(1)
 	}
 }
 

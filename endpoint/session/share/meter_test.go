@@ -325,3 +325,19 @@ func TestAReaderThatRecoversSlowlyGetsItsWholeRate(t *testing.T) {
 	got, _ := n.run(10 * time.Second)
 	assert.Greater(t, got/0.9, 0.6)
 }
+
+// Beside the background, this reader has given up one of two NICs. It tries that again only when it learns that they were cleared.
+func TestATrialMakesTheReaderTryAllNICs(t *testing.T) {
+	n := newNIC(250e6, 6)
+	seen, both := uint32(0), false
+	n.foreground = func(time.Duration, float64) float64 {
+		clearings := n.AddForeground(0)
+		both, seen = (both || clearings != seen) && n.phase != free, clearings
+		if both {
+			return 0.9 * n.rate
+		}
+		return 0.45 * n.rate
+	}
+	got, _ := n.run(10 * time.Second)
+	assert.Greater(t, got/0.9, 0.8)
+}
