@@ -81,7 +81,13 @@ func askMany[R any](ctx context.Context, g *Group, t tally, requestOf func(rank,
 		cancel()
 	}
 	unasked := called
-	defer func() { g.uncount(unasked) }() // if requestOf panics
+	defer func() { // if requestOf panics
+		for _, in := range unasked {
+			g.mu.Lock()
+			in.calls--
+			g.mu.Unlock()
+		}
+	}()
 	for _, in := range called {
 		request := requestOf(in.rank.Rank, len(results))
 		unasked = unasked[1:]
@@ -99,14 +105,6 @@ func askMany[R any](ctx context.Context, g *Group, t tally, requestOf func(rank,
 		}
 	}
 	return results, t.verdict()
-}
-
-func (g *Group) uncount(unasked []*incarnation) {
-	for _, in := range unasked {
-		g.mu.Lock()
-		in.calls--
-		g.mu.Unlock()
-	}
 }
 
 // ask makes a call that has been counted in in.calls.
@@ -128,16 +126,14 @@ func ask[R any](ctx context.Context, g *Group, in *incarnation, request any) (R,
 // unless all have failed. Its errors are those of actors.Node.Ask, [ErrNotLive] and [ErrStopped]. It returns actors.ErrOverloaded
 // at once, since a second attempt would add to the overload.
 func AskOne[R any](ctx context.Context, g *Group, request any) (reply R, err error) {
-	var answered *actors.ReplyError
-	var refused *actors.RefusedError
 	for tried := make(map[*incarnation]bool); ; {
 		in, changed, hopeless := g.choose(tried)
-		gone := classOf(err) == supervision.Path || errors.Is(err, actor.ErrDeadLetter) && !errors.As(err, &refused)
+		gone := classOf(err) == supervision.Path || errors.Is(err, actor.ErrDeadLetter) && !errors.As(err, new(*actors.RefusedError))
 		switch {
 		case in != nil:
 			tried[in] = true
 			reply, err = ask[R](ctx, g, in, request)
-			ran := err == nil || errors.Is(err, rma.ErrOutcomeUnknown) || errors.As(err, &answered)
+			ran := err == nil || errors.Is(err, rma.ErrOutcomeUnknown) || errors.As(err, new(*actors.ReplyError))
 			if ran || errors.Is(err, actors.ErrOverloaded) || ctx.Err() != nil {
 				return reply, err
 			}

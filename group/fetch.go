@@ -103,11 +103,10 @@ func (s *supply) adapt(took time.Duration) {
 		s.window = max(s.window+1, s.least)
 		return
 	}
-	window := max(s.window-1, s.least, 1+s.rails/railsPerPiece)
+	s.window = max(s.window-1, s.least, 1+s.rails/railsPerPiece)
 	if s.host == (hostID{}) {
-		window = min(window, max(1, int(time.Duration(s.open+1)*maxQueue/(queued+1))))
+		s.window = min(s.window, max(1, int(time.Duration(s.open+1)*maxQueue/(queued+1))))
 	}
-	s.window = window
 }
 
 // fetch fills the memory, in one transfer after each stop.

@@ -270,9 +270,8 @@ func (g *Group) explain(in *incarnation, err error) error {
 }
 
 func classOf(err error) supervision.Class {
-	var panicked *supervision.PanicError
 	switch {
-	case errors.As(err, &panicked), errors.Is(err, ErrExited), errors.Is(err, actors.ErrSpawnFailed):
+	case errors.As(err, new(*supervision.PanicError)), errors.Is(err, ErrExited), errors.Is(err, actors.ErrSpawnFailed):
 		return supervision.Bug
 	case errors.Is(err, actors.ErrUnknownKind), errors.Is(err, actors.ErrNotAllowed), errors.Is(err, rma.ErrUnsupported):
 		return supervision.Peer

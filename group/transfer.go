@@ -124,8 +124,7 @@ func (t *transfer) supply(host hostID) *supply {
 		round := t.pieceSize * max(len(t.offer.Role.Team), 1)
 		window, least := max(1, firstFlight/round), max(2, minFlight/round)
 		if host != (hostID{}) {
-			least *= peerWindows
-			window = least
+			window, least = peerWindows*least, peerWindows*least
 		}
 		t.supplies[host] = &supply{replica: t.replica, host: host, window: window, least: least, connected: make(chan struct{})}
 	}
@@ -210,8 +209,7 @@ func (t *transfer) patience() time.Duration {
 		return abandonAfter + slack
 	case t.probing && !t.relayed:
 		return min(time.Duration(sources*len(t.orders))*t.took, abandonAfter+slack)
-	case !t.relayed:
-		// The pace is that of one source.
+	case !t.relayed: // the pace is that of one source
 		sources = 1
 		slack += 6 * min(t.offer.Role.RoundTrip, t.supply(hostID{}).roundTrip) // each may include a wait
 	}
