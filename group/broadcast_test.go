@@ -173,6 +173,15 @@ func TestTheSenderSendsTheDataAboutOnce(t *testing.T) {
 	})
 }
 
+func TestALoneMemberFillsASlowLongPath(t *testing.T) {
+	inWideWorld(t, 2, 50*time.Millisecond, func(t *testing.T, w *world) {
+		w.Limit(0, 1_250_000, 1_250_000)
+		g := w.live(1)
+		took := timed(func() { require.NoError(t, w.broadcast(g, 1, 4<<20)) })
+		require.Less(t, took, 2300*time.Millisecond, "with one piece at a time, it takes 2.4 s")
+	})
+}
+
 func TestABroadcastOverASlowLinkLetsTheOwnersCallsPass(t *testing.T) {
 	inWorld(t, 4, func(t *testing.T, w *world) {
 		w.Limit(0, 125_000, 125_000)

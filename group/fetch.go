@@ -104,7 +104,7 @@ func (s *supply) adapt(took time.Duration) {
 		return
 	}
 	s.window = max(s.window-1, s.least, 1+s.rails/railsPerPiece)
-	if s.host == (hostID{}) {
+	if s.host == (hostID{}) && len(s.replica.offer.Role.Team) > 1 { // a lone node's large pieces would leave gaps
 		s.window = min(s.window, max(1, int(time.Duration(s.open+1)*maxQueue/(queued+1))))
 	}
 }
