@@ -128,9 +128,9 @@ func (m *Meter) review(now time.Duration) {
 			m.considerTrial(now)
 		}
 	case trying:
-		if draining := float64(m.background*gainPart) > m.total()*m.period.Seconds(); draining && now < m.until {
+		if m.background > 0 && now < m.until { // the queues are still draining
 			m.measure(now)
-			m.clearings.Add(1) // a reader that still avoids a NIC would show no gain
+			m.announceTrial()
 		} else if elapsed >= m.period {
 			m.endTrial(now)
 		}
@@ -168,6 +168,14 @@ func (m *Meter) considerTrial(now time.Duration) {
 		m.period = min(max(seconds(periodBytes/m.total()+float64(round)/background), minPeriod), maxPeriod)
 		m.phase, m.triedAt, m.until = trying, now, now+drainPeriods*m.period
 		m.allowed, m.paid = 0, m.owed
+		m.announceTrial()
+	}
+}
+
+// announceTrial has the foreground measure its rails anew, since a reader that still avoids a NIC would show no gain. That ends once
+// trials have become rare: the foreground probably has other NICs then, and would only try its slow rails again.
+func (m *Meter) announceTrial() {
+	if m.retry < lastRetry {
 		m.clearings.Add(1)
 	}
 }

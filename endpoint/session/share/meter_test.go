@@ -341,3 +341,12 @@ func TestATrialMakesTheReaderTryAllNICs(t *testing.T) {
 	got, _ := n.run(10 * time.Second)
 	assert.Greater(t, got/0.9, 0.8)
 }
+
+func TestUselessTrialsStopDisturbingTheForeground(t *testing.T) {
+	n := newNIC(250e6, 6)
+	n.foreground = steady(0.2 * n.rate)
+	n.run(10 * time.Second)
+	before := n.AddForeground(0)
+	n.run(20 * time.Second)
+	assert.Equal(t, before, n.AddForeground(0))
+}
