@@ -19,7 +19,7 @@ const (
 	// relay, and keeps the origin's queue below maxQueue if it can.
 	firstFlight, maxQueue = 256 << 10, 200 * time.Millisecond
 	// A peer's piece takes a call and a get, and most pieces have yet to arrive there. So its window is peerWindows times the origin's.
-	peerWindows = 8
+	peerWindows = 16
 	// A node that has no working rail to any of its sources after unconnectedAfter tries the origin, since a firewall may separate them.
 	unconnectedAfter = 10 * time.Millisecond
 )
