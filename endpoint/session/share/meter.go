@@ -205,6 +205,9 @@ func (m *Meter) makeRoom(alone float64) {
 // adjust follows each window after a trial.
 func (m *Meter) adjust(now time.Duration) {
 	foreground, _ := m.measure(now)
+	if m.alone == 0 { // the trial does not count any further: a steady load gains in it too, by what it had queued
+		m.recent = foreground
+	}
 	m.recent = (m.recent + foreground) / 2
 	switch {
 	case !m.gains():

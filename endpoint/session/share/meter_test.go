@@ -350,3 +350,18 @@ func TestUselessTrialsStopDisturbingTheForeground(t *testing.T) {
 	n.run(20 * time.Second)
 	assert.Equal(t, before, n.AddForeground(0))
 }
+
+func TestAGainThatEndsWithTheTrialCostsOneWindow(t *testing.T) {
+	n := newNIC(250e6, 6)
+	n.foreground = func(time.Duration, float64) float64 {
+		if n.phase == trying {
+			return 0.3 * n.rate
+		}
+		return 0.15 * n.rate
+	}
+	for n.phase != climbing {
+		n.run(tick)
+	}
+	n.run(60 * ms)
+	assert.Equal(t, free, n.phase)
+}
