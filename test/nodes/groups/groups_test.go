@@ -36,6 +36,6 @@ func TestSpeed(t *testing.T) {
 }
 
 func TestSmallBroadcastsFillManyNICs(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Merge)
+	testenv.SkipBelow(t, testenv.Release)
 	checkWide(t, regexp.MustCompile("^small$"), &seeds.Range{From: 1, Count: 3})
 }

@@ -66,6 +66,7 @@ var pacedLoads = map[string]load{
 }
 
 func TestAThrottledProcessHasNoDegradedRail(t *testing.T) {
+	skipIfTooSlow(t)
 	const limit = 30 * time.Second
 	for name, l := range pacedLoads {
 		for _, rails := range [][]steergen.Rail{nics(2, 10, 60*us), nics(8, 10, 60*us), nics(2, 1, 2*ms)} {

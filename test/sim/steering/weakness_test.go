@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"railyard/internal/support/testenv"
 	"railyard/test/internal/steergen"
 )
 
@@ -17,6 +18,7 @@ import (
 // falls within a measurement changes with any change of the timing, so the test tries 30 moments for the loads to begin. It judges the
 // median of all, and that of the five worst, which such a timeout has hit.
 func TestKnownWeaknessBulkAgainstAnIncastGetsHalfOfTCP(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Release)
 	skipIfTooSlow(t)
 	site := steergen.NewSharedSite(310104)
 	var shares []float64
