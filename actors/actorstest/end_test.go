@@ -43,14 +43,18 @@ func killBusyNode(t *testing.T, option actor.PropsOption, killed *atomic.Bool, l
 			late.Add(1)
 		}
 	}
+	// The timeout is an idle child's, since protoactor has a data race if one expires during the handler that has set it.
+	child := actor.PropsFromFunc(func(ctx actor.Context) {
+		count()
+		ctx.SetReceiveTimeout(1500 * time.Millisecond)
+	})
 	var c *actorstest.Cluster
 	receive := func(ctx actor.Context) {
 		count()
 		if _, ok := ctx.Message().([]byte); ok {
 			ctx.Watch(c.Node(0).PID("echo"))
-			ctx.SetReceiveTimeout(time.Second)
 			ctx.ReenterAfter(actor.NewFuture(ctx.ActorSystem(), time.Millisecond), func(any, error) { count() })
-			ctx.Spawn(actor.PropsFromFunc(func(actor.Context) { count() }))
+			ctx.Spawn(child)
 			time.Sleep(2 * time.Second)
 			panic("after the kill")
 		}
