@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -182,20 +183,24 @@ func TestALoneMemberFillsASlowLongPath(t *testing.T) {
 	})
 }
 
+// The slowest call of a single run takes 0.9 to 2.1 s, so the median counts.
 func TestABroadcastOverASlowLinkLetsTheOwnersCallsPass(t *testing.T) {
-	inWorld(t, 4, func(t *testing.T, w *world) {
-		w.Limit(0, 125_000, 125_000)
-		g := w.live(1, 2, 3)
-		done := make(chan error, 1)
-		go func() { done <- w.broadcast(g, 1, 1<<20) }()
-		var slowest time.Duration
-		for len(done) == 0 {
-			time.Sleep(100 * time.Millisecond)
-			slowest = max(slowest, timed(func() { must(group.AskAll[[]byte](w.within(time.Minute), g, which)) }))
-		}
-		require.NoError(t, <-done)
-		require.Less(t, slowest, 2*time.Second, "the whole version takes over 4 s")
-	})
+	var slowest [5]time.Duration
+	for run := range slowest {
+		inWorld(t, 4, func(t *testing.T, w *world) {
+			w.Limit(0, 125_000, 125_000)
+			g := w.live(1, 2, 3)
+			done := make(chan error, 1)
+			go func() { done <- w.broadcast(g, 1, 1<<20) }()
+			for len(done) == 0 {
+				time.Sleep(100 * time.Millisecond)
+				slowest[run] = max(slowest[run], timed(func() { must(group.AskAll[[]byte](w.within(time.Minute), g, which)) }))
+			}
+			require.NoError(t, <-done)
+		})
+	}
+	slices.Sort(slowest[:])
+	require.Less(t, slowest[len(slowest)/2], 2*time.Second, "the whole version takes over 4 s")
 }
 
 // sentByOwner returns the bytes that node 0 has sent to the other nodes.
