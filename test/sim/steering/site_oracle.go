@@ -61,6 +61,17 @@ func siteWindow(s steergen.Site) time.Duration {
 	return max(least, seconds(runCost/2/cost))
 }
 
+// steadyWindow is the window for a run of seeds. With queues in both directions it spans several of CUBIC's recoveries, because the rate
+// during a single one can be half of the average.
+func steadyWindow(s steergen.Site) time.Duration {
+	const recoveries = 4
+	window := siteWindow(s)
+	for i := range s.Back {
+		window = max(window, recoveries*convergence(s.Directions(i)))
+	}
+	return window
+}
+
 // convergence returns how long CUBIC needs to fill a rail beside a full queue in the other direction. That queue can end its slow start
 // at any point, or with a timeout, so a shorter run would measure luck.
 func convergence(ways [2]steergen.Rail) time.Duration {

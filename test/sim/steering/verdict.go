@@ -133,8 +133,7 @@ func (v *verdict) String() string {
 }
 
 // judgeSite runs a site, and compares it with plain TCP and with itself without its slowest rail.
-func judgeSite(s steergen.Site, verbose bool) (verdicts []verdict) {
-	window := siteWindow(s)
+func judgeSite(s steergen.Site, window time.Duration, verbose bool) (verdicts []verdict) {
 	tcp := tcpOutcomes(s, window)
 	var without []outcome
 	if less, ok := s.WithoutSlowest(); ok {

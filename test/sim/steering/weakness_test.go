@@ -23,7 +23,7 @@ func TestKnownWeaknessBulkAgainstAnIncastGetsHalfOfTCP(t *testing.T) {
 	site := steergen.NewSharedSite(310104)
 	var shares []float64
 	for range 30 {
-		shares = append(shares, slices.Min(judgeSite(site, false)[0].ratios[onTCP]))
+		shares = append(shares, slices.Min(judgeSite(site, siteWindow(site), false)[0].ratios[onTCP]))
 		site.Idle += 37 * ms
 	}
 	slices.Sort(shares)
