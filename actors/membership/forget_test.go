@@ -2,6 +2,7 @@ package membership_test
 
 import (
 	"fmt"
+	"math"
 	"runtime"
 	"strings"
 	"testing"
@@ -69,11 +70,18 @@ func TestGossipForgetsEndedProcesses(t *testing.T) {
 func TestRestartsLeaveTheHeapFlat(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Release)
 	onSite(t, nil, func(s *site) {
+		// A sample may still hold one ended session's connections, whose buffers take 1 MiB in the test network. So the least one counts.
 		measure := func(restarts int) (heap int64, newcomer int) {
-			s.deploy(restarts)
-			newcomer = s.states(2, cluster.HeartbeatKey)
-			time.Sleep(2 * time.Minute)
-			return liveHeap(), newcomer
+			const samples, between = 4, 2
+			s.deploy(restarts - samples*between)
+			heap = math.MaxInt64
+			for range samples {
+				s.deploy(between)
+				newcomer = max(newcomer, s.states(2, cluster.HeartbeatKey))
+				time.Sleep(2 * time.Minute)
+				heap = min(heap, liveHeap())
+			}
+			return heap, newcomer
 		}
 		at20, early := measure(20)
 		at500, _ := measure(480)
