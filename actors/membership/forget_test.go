@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"railyard/internal/support/raced"
 	"railyard/internal/support/testenv"
 )
 
@@ -69,6 +70,9 @@ func TestGossipForgetsEndedProcesses(t *testing.T) {
 
 func TestRestartsLeaveTheHeapFlat(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Release)
+	if raced.On {
+		t.Skip("the race detector enlarges small objects, and these restarts would take 15 minutes")
+	}
 	onSite(t, nil, func(s *site) {
 		// A sample may still hold one ended session's connections, whose buffers take 1 MiB in the test network. So the least one counts.
 		measure := func(restarts int) (heap int64, newcomer int) {
