@@ -73,16 +73,18 @@ func (c smallTraffic) check(t *testing.T) (measured, problem string) {
 
 // run returns the parts of totalRate that the small traffic and the bulk get.
 func (c smallTraffic) run(t *testing.T) (small, bulk float64) {
-	const (
-		piece  = 128 << 10 // of the bulk; it is counted when it is complete
-		period = 200 * time.Millisecond
-	)
+	const piece = 128 << 10 // of the bulk; it is counted when it is complete
+	period := 200 * time.Millisecond
+	warmUp := period / 2
+	if c.bulk.background && c.light() { // the bulk pauses for a trial in its first 300 ms, and then ever more rarely
+		period = time.Second
+	}
 	s := newSite(t, c.links)
 	defer s.stop()
 	pieces := s.repeat(c.bulk.open(s, piece), 64)
 	time.Sleep(c.late)
 	count := c.start(s)
-	time.Sleep(period / 2)
+	time.Sleep(warmUp)
 	count.Store(0)
 	pieces.Store(0)
 	time.Sleep(period)
