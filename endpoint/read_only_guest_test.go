@@ -15,7 +15,8 @@ import (
 	"railyard/rma"
 )
 
-func TestGuestReadOnlyMappingGoesInPlace(t *testing.T) {
+// A private mapping is copied, because pinning it would duplicate the file in anonymous memory.
+func TestGuestReadOnlyMappingGoesInPlaceIfShared(t *testing.T) {
 	const size = 256 << 10
 	for name, flags := range map[string]int{"private": unix.MAP_PRIVATE, "shared": unix.MAP_SHARED} {
 		t.Run(name, func(t *testing.T) {
@@ -32,17 +33,21 @@ func TestGuestReadOnlyMappingGoesInPlace(t *testing.T) {
 			region, err := bd.b.Regions().Register(weights, rma.RemoteRead)
 			require.NoError(t, err)
 			target := bd.a.register(t, size, rma.RemoteRead|rma.RemoteWrite)
-			inPlace := func(what string, want uint64, transfer func() error) {
-				eventually(t, what+" goes in place", func() (bool, any) {
+			check := func(what string, inPlace uint64, transfer func() error) {
+				eventually(t, what+" takes its way", func() (bool, any) {
 					before := kind.Stats()
 					clear(target.Bytes())
 					require.NoError(t, transfer())
 					require.True(t, bytes.Equal(weights, target.Bytes()))
-					return kind.Stats().ZeroCopyBytes-before.ZeroCopyBytes == want, kind.Stats()
+					after := kind.Stats()
+					if flags == unix.MAP_PRIVATE {
+						return after.Copied.RegistrationFailed > before.Copied.RegistrationFailed, after
+					}
+					return after.ZeroCopyBytes-before.ZeroCopyBytes == inPlace, after
 				})
 			}
-			inPlace("a put", size, func() error { return bd.back().Put(t.Context(), target.Key(), 0, weights) })
-			inPlace("a get", 2*size, func() error { return bd.ab.Get(t.Context(), region.Key(), 0, target.Bytes()) })
+			check("a put", size, func() error { return bd.back().Put(t.Context(), target.Key(), 0, weights) })
+			check("a get", 2*size, func() error { return bd.ab.Get(t.Context(), region.Key(), 0, target.Bytes()) })
 			require.NoError(t, region.Revoke())
 			require.Error(t, bd.ab.Get(t.Context(), region.Key(), 0, target.Bytes()))
 		})
