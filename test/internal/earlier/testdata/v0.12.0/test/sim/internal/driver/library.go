@@ -19,6 +19,7 @@ func attach(now time.Duration, lane *session.Lane, g wire.Generation, user any, 
 
 // AgreeOnAll stands for a handshake between two nodes that offer every feature.
 func AgreeOnAll(s *session.Session) {
+	s.ReportQuality() // as this release's endpoint does
 	s.SetProtocol(feature.Protocol{Version: wire.Version, Features: feature.All()})
 }
 
