@@ -14,6 +14,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/zap"
+
+	"railyard/internal/support/testenv"
 )
 
 // dialAs returns a dialer whose sockets belong to a user. It needs root.
@@ -39,6 +41,7 @@ func TestAnotherUserChangesNothingWithoutTheToken(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("it needs root, to act as another user")
 	}
+	testenv.SkipIfEmulated(t, "its user namespace has no other user")
 	other := &http.Client{Transport: &http.Transport{DialContext: dialAs(65534), DisableKeepAlives: true}}
 	for _, token := range []string{"", "a token of 16 characters"} {
 		changes, level := new(countedDrains), zap.NewAtomicLevel()
