@@ -180,12 +180,18 @@ func (r *run) receiverLeft(m *history.Message) bool {
 	// ends calls that make no progress. A message fails only with the old session (sentence 3), and so does a reply to the old process.
 	n := r.h.Nodes[m.To]
 	if m.Call != history.None && m.Op != program.Reply {
-		return !m.Unknown && m.Offered <= n.Leaving+r.roundTrips(pairOf(m))+instant || r.outlastedDrain(m)
+		return !m.Unknown && m.Offered <= r.learnsOfShutdown(m) || r.outlastedDrain(m)
 	}
 	if (m.Op == program.Post || m.Op == program.Send) && !m.Unknown { // whatever its size, an undelivered one waits for the next process
 		return false
 	}
 	return m.Offered <= n.Gone+prompt || m.Op == program.Reply && r.all[m.Call].Offered < n.Gone
+}
+
+// learnsOfShutdown returns by when a caller has its peer's goodbye, which may wait behind a reply that is being written.
+func (r *run) learnsOfShutdown(call *history.Message) time.Duration {
+	reply := r.transfer(pairOf(call), r.Flows[call.Flow].Reply)
+	return r.h.Nodes[call.To].Leaving + r.roundTrips(pairOf(call)) + reply + instant
 }
 
 // refusedInTime reports whether a process that shuts down has ended a put or get as principle 3 demands. A put must have a known outcome.
