@@ -172,7 +172,7 @@ var clusterMutants = []mutant{
 		"return leaseOver && inMajority", "if «on» { inMajority = true }; «old»"),
 	clusterMutant("goodbye-ignored", "a member that leaves is removed only as a failed one", "", "membership/lease.go",
 		"p.left = true", "p.left = !«on»"),
-	clusterMutant("waits-for-verdict", "only memberlist's verdict removes a member", "outages", "membership/removal.go",
+	clusterMutant("waits-for-verdict", "only memberlist's verdict removes a member", "site", "membership/removal.go",
 		"|| r.allConfirm(now, address)", "«old» && !«on»"),
 	clusterMutant("removed-at-timeout", "the silence before a cut counts as part of it", "cuts", "membership/membership.go",
 		"return c.Timeout * 14 / 10", "if «on» { return c.Timeout }; «old»"),
