@@ -110,7 +110,7 @@ var table = []witness{
 	{"jitterPart", "1e9", sched, "TestAWriteShowsTheCapacityUnlessItsDelayHasAnotherCause"},
 	{"peerQueueBytes", "1 << 40", sched, "TestThePeersQueueDoesNotDriveRepliesOntoALossyPath"},
 	// home.go
-	{"rttSlack", "rttNoise", sched, "TestOneSlowFirstPingDoesNotMoveLightTraffic"},
+	{"rttSlack", "time.Duration(rttNoise)", sched, "TestOneSlowFirstPingDoesNotMoveLightTraffic"},
 	{"pingLegs", "1", sched, "TestRequestsDoNotFleeFromTheDelayThatTheyCause"},
 }
 
