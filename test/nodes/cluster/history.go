@@ -15,8 +15,9 @@ const (
 	timeout = 5 * time.Second
 	// takeoverLimit is the time in which a majority must serve all grains, after the others have become unreachable.
 	takeoverLimit = 15 * time.Second
-	// stopLimit bounds a planned stop, of which protoactor sleeps 2 s. A slow grain adds its own time.
-	stopLimit = 5 * time.Second
+	// stopLimit bounds a planned stop: ShutdownWait for a future that a grain has left unanswered, and the round trips of the goodbye.
+	// A slow grain adds its own time.
+	stopLimit = 5*time.Second + 10*time.Millisecond
 	// troubledStopLimit bounds any stop: 10 s for grains that are not busy, 2.5 s for the goodbye, protoactor's sleep, and shutdownLimit.
 	troubledStopLimit = 20 * time.Second
 	shutdownLimit     = 5 * time.Second
