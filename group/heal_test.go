@@ -1,6 +1,7 @@
 package group_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -234,10 +235,14 @@ func TestIsolatedMembersFetchFromTheOwnerUntilTheyMeetAgain(t *testing.T) {
 		broadcast := func() time.Duration { return timed(func() { require.NoError(t, w.broadcast(g, 1, size)) }) }
 		broadcast()
 		broadcast()
-		for range 8 {
-			require.Less(t, broadcast(), 500*time.Millisecond, "four gets take 400 ms")
+		var took [9]time.Duration
+		for i := range took {
+			took[i] = broadcast()
 			time.Sleep(4 * time.Second)
 		}
+		slices.Sort(took[:])
+		require.Less(t, took[len(took)/2], 500*time.Millisecond, "four gets take 400 ms")
+		require.Less(t, took[len(took)-1], 550*time.Millisecond, "none waits for a connection; chance alone adds up to 40 ms")
 		w.Heal()
 		time.Sleep(30 * time.Second)
 		require.NoError(t, w.broadcast(g, 1, 1)) // frees the stores

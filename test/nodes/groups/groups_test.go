@@ -20,7 +20,7 @@ func TestSeeds(t *testing.T) {
 // In virtual time the load of the machine does not matter.
 func TestSpeed(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)
-	l := links{32 << 20, labRate / 2, labRoundTrip, 2}
+	l := links{labSize, labRate, labRoundTrip, 2}
 	one := l.oneGet(t)
 	for _, c := range speedChecks {
 		if c.name == "8" || c.name == "8-slow" || c.name == "8-killed" {

@@ -27,7 +27,7 @@ func main() {
 	var chosen seeds.Range
 	chosen.Flags(flag.CommandLine, 100)
 	speed := flag.String("speed", "", "run no seeds, but the speed checks that match this regular expression")
-	size := flag.Int("size", 64<<20, "the bytes of a speed check's broadcast")
+	size := flag.Int("size", labSize, "the bytes of a speed check's broadcast")
 	roundTrip := flag.Duration("rtt", labRoundTrip, "the round trip of a speed check's links")
 	wide := flag.String("wide", "", "draw a broadcast on fast NICs from each seed, for the rows that match this regular expression")
 	beside := flag.String("beside", "", "mix in the members and owners of this release")

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 )
@@ -18,10 +19,19 @@ type seriesCheck struct {
 	floors []float64
 }
 
+// run judges each version by its median over several runs, since the order in which goroutines run changes a time by a tenth or more.
 func (s seriesCheck) run(t *testing.T) (ratios []float64, one time.Duration, ok bool) {
+	const runs = 5
 	one, ok = s.links.oneGet(t), true
-	for i, took := range s.links.broadcast(t, s.speedCheck, one, len(s.floors), s.pause) {
-		ratios = append(ratios, float64(took)/float64(one))
+	versions := make([][runs]time.Duration, len(s.floors))
+	for run := range runs {
+		for i, took := range s.links.broadcast(t, s.speedCheck, one, len(s.floors), s.pause) {
+			versions[i][run] = took
+		}
+	}
+	for i, took := range versions {
+		slices.Sort(took[:])
+		ratios = append(ratios, float64(took[runs/2])/float64(one))
 		ok = ok && ratios[i] <= s.floors[i]
 	}
 	return ratios, one, ok

@@ -18,8 +18,9 @@ import (
 	"railyard/rma"
 )
 
-// The links of the lab: two NICs of 50 Mbit/s on each host.
+// The lab has two NICs of 50 Mbit/s on each host. The floors of speedChecks are for labSize: a smaller broadcast takes a larger multiple.
 const (
+	labSize      = 64 << 20
 	labRate      = 50_000_000 / 8
 	labRoundTrip = 400 * time.Microsecond
 )
