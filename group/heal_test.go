@@ -242,7 +242,7 @@ func TestIsolatedMembersFetchFromTheOwnerUntilTheyMeetAgain(t *testing.T) {
 		}
 		slices.Sort(took[:])
 		require.Less(t, took[len(took)/2], 500*time.Millisecond, "four gets take 400 ms")
-		require.Less(t, took[len(took)-1], 550*time.Millisecond, "none waits for a connection; chance alone adds up to 40 ms")
+		require.Less(t, took[len(took)-1], 550*time.Millisecond, "they usually take 470 ms, give or take 40")
 		w.Heal()
 		time.Sleep(30 * time.Second)
 		require.NoError(t, w.broadcast(g, 1, 1)) // frees the stores

@@ -27,6 +27,9 @@ func TestSpeed(t *testing.T) {
 			assert.Less(t, float64(l.broadcast(t, c, one, 1, 0)[0])/float64(one), c.floor, c.name)
 		}
 	}
+	slower := links{labSize / 2, labRate / 2, labRoundTrip, 2} // usually 1.43
+	one = slower.oneGet(t)
+	assert.Less(t, float64(slower.broadcast(t, speedCheck{members: 8}, one, 1, 0)[0])/float64(one), 1.7, "on slower links")
 	for _, s := range seriesChecks(labRoundTrip) {
 		if s.name == "1M-1G-slow-2" || s.name == "1M-1G-slow-sender-2" || s.name == "1M-1G-slow-1" || s.name == "8M-1G-crawling-1" {
 			ratios, _, ok := s.run(t)

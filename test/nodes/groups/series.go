@@ -20,6 +20,7 @@ type seriesCheck struct {
 }
 
 // run judges each version by its median over several runs, since the order in which goroutines run changes a time by a tenth or more.
+// No single run may exceed the floor by half.
 func (s seriesCheck) run(t *testing.T) (ratios []float64, one time.Duration, ok bool) {
 	const runs = 5
 	one, ok = s.links.oneGet(t), true
@@ -33,6 +34,10 @@ func (s seriesCheck) run(t *testing.T) (ratios []float64, one time.Duration, ok 
 		slices.Sort(took[:])
 		ratios = append(ratios, float64(took[runs/2])/float64(one))
 		ok = ok && ratios[i] <= s.floors[i]
+		if slowest := float64(took[runs-1]) / float64(one); slowest > 1.5*s.floors[i] {
+			t.Logf("%s: version %d once took %.2f times one get", s.name, i+1, slowest)
+			ok = false
+		}
 	}
 	return ratios, one, ok
 }
