@@ -70,7 +70,10 @@ func (s *supply) connect() {
 // fetch waits until the source has a piece, and reads it. It returns how long the get took.
 func (s *supply) fetch(ctx context.Context, piece int) (took time.Duration, err error) {
 	s.connecting.Do(func() { go s.connect() })
-	if !await(ctx, s.connected, nil) || s.err != nil {
+	if !await(ctx, s.connected, nil) {
+		return 0, ctx.Err()
+	}
+	if s.err != nil {
 		return 0, cmp.Or(ctx.Err(), s.err)
 	}
 	r := s.replica
