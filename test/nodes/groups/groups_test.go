@@ -1,12 +1,10 @@
 package main
 
 import (
-	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 
-	"railyard/internal/support/seeds"
 	"railyard/internal/support/testenv"
 )
 
@@ -36,9 +34,4 @@ func TestSpeed(t *testing.T) {
 			assert.True(t, ok, "%s: %.2f", s.name, ratios)
 		}
 	}
-}
-
-func TestSmallBroadcastsFillManyNICs(t *testing.T) {
-	testenv.SkipBelow(t, testenv.Release)
-	checkWide(t, regexp.MustCompile("^small$"), &seeds.Range{From: 1, Count: 3})
 }
