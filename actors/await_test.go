@@ -17,6 +17,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/protoactor"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -130,6 +131,7 @@ func TestChildThatAwaitSpawnsEndsWithItsParent(t *testing.T) {
 }
 
 func TestPutOfAnEndedBufferFails(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	core, logs := observer.New(zap.WarnLevel)
 	onCluster(t, 2, func(c *actors.Config) { c.Logger = zap.New(core) }, func(t *testing.T, c *actorstest.Cluster) {
 		memory := make([]byte, 2)
@@ -148,6 +150,7 @@ func TestPutOfAnEndedBufferFails(t *testing.T) {
 		require.ErrorIs(t, b.GetFrom(t.Context(), ref, 0), actors.ErrReleased)
 		ended, n := b.Bytes(), c.Node(0)
 		require.Empty(t, ended)
+		synctest.Wait()
 		require.Equal(t, 1, logs.FilterMessageSnippet("Buffer.Bytes returns no memory").Len())
 		for _, at := range []*actorstest.Node{n, c.Node(1)} {
 			to := serving(at, func(actor.Context, []byte) { t.Error("the actor has got a message") })

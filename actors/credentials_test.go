@@ -42,13 +42,39 @@ func TestOnlyLoopbackNeedsNoCredentials(t *testing.T) {
 		err := cfg.checkCredentials()
 		require.ErrorIs(t, err, ErrConfig, cfg.Rails)
 		assert.Regexp(t, `Config\.Secret.*Config\.TLS.*Config\.Insecure`, err.Error())
-		for _, remedy := range []Config{{Secret: []byte("a secret")}, {TLS: new(tls.Config)}, {Insecure: true}} {
+		for _, remedy := range []Config{{Secret: []byte("sixteen bytes ok")}, {TLS: new(tls.Config)}, {Insecure: true}} {
 			remedy.Rails, remedy.RDMA, remedy.Advertise = cfg.Rails, cfg.RDMA, cfg.Advertise
 			assert.NoError(t, remedy.checkCredentials())
 		}
 	}
 	_, err := Start(quietSystem(), Config{})
 	require.ErrorContains(t, err, "Config.Secret is empty")
+}
+
+func TestShortSecretIsRefusedBeyondLoopback(t *testing.T) {
+	long, exposed := []byte("sixteen bytes ok"), []rail.Binding{rail.TCP("192.0.2.1:1")}
+	for _, text := range []string{"change me", " ", "fifteen bytes..", "                "} {
+		weak := []byte(text)
+		for _, cfg := range []Config{{}, {AcceptSecret: long}, {TLS: new(tls.Config)}, {TLS: new(tls.Config), Insecure: true}} {
+			cfg.Rails, cfg.Secret = exposed, weak
+			err := cfg.checkCredentials()
+			require.ErrorIs(t, err, ErrConfig)
+			require.ErrorContains(t, err, "Config.Secret is too short")
+		}
+		for _, cfg := range []Config{{Rails: exposed, Secret: long, AcceptSecret: weak}, {Rails: exposed, Secret: weak, Insecure: true},
+			{Rails: []rail.Binding{rail.TCP("127.0.0.1:1")}, Secret: weak}} {
+			assert.NoError(t, cfg.checkCredentials())
+		}
+	}
+}
+
+func TestAcceptSecretAloneNeedsInsecureOrTLS(t *testing.T) {
+	first := []byte("the first secret of this cluster")
+	_, err := Start(quietSystem(), Config{Rails: []rail.Binding{rail.TCP("127.0.0.1:0")}, AcceptSecret: first})
+	require.ErrorIs(t, err, ErrConfig)
+	require.ErrorContains(t, err, "Config.Secret is empty")
+	assert.NoError(t, (&Config{AcceptSecret: first, Insecure: true}).checkCredentials())
+	assert.NoError(t, (&Config{AcceptSecret: first, TLS: new(tls.Config)}).checkCredentials())
 }
 
 func TestTLSIsRequiredUnlessInsecure(t *testing.T) {

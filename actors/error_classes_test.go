@@ -337,6 +337,7 @@ var documentedErrors = map[string]documented{
 	"actors.ErrProtoactor":     {err: actors.ErrProtoactor},
 	"actors.ErrNotOverGRPC":    {err: actors.ErrNotOverGRPC},
 	"rail.ErrLastPath":         {err: rail.ErrLastPath},
+	"actors.ErrNotFailing":     {err: actors.ErrNotFailing},
 }
 
 // documentedClasses returns the class of each error in docs/reference/errors.md.

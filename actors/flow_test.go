@@ -184,6 +184,7 @@ func testNobodyKeepsNoRoom(t *testing.T) {
 		require.NoError(t, a.Send(testContext(t), b.at("nobody"), wrapperspb.Bytes(make([]byte, 16<<10))))
 		require.NoError(t, a.Send(testContext(t), b.at("nobody"), foreign(t, "nowhere", "Unknown", make([]byte, 16<<10))))
 	}
+	time.Sleep(time.Second) // the last ones arrive
 	settled(t, "nothing is held", func() bool { return b.Flow()[0].Unprocessed == 0 })
 }
 

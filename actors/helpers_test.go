@@ -2,6 +2,7 @@ package actors
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -126,7 +127,10 @@ func nodeIn(t testing.TB, sys *actor.ActorSystem, change ...func(*Config)) testN
 		ctx, done := context.WithTimeout(context.Background(), patience)
 		defer done()
 		if !n.phase.Begun() { // otherwise the test has judged the result
-			assert.NoError(t, n.Shutdown(ctx), "shutting down %s", n.Address())
+			// A test may end while messages that it has provoked are still on their way to being lost.
+			if err := n.Shutdown(ctx); !errors.Is(err, errLost) {
+				assert.NoError(t, err, "shutting down %s", n.Address())
+			}
 		}
 		_ = n.stopper.wait(ctx)
 		sys.Shutdown()

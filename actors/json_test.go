@@ -1,6 +1,7 @@
 package actors_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"math"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
@@ -62,7 +64,7 @@ func TestStartRefusesTypesThatJSONDoesNotCarry(t *testing.T) {
 		".Err":                                   struct{ Err error }{},
 		".Done":                                  struct{ Done chan int }{},
 		"the keys of":                            map[withName]int{},
-		`a second field named "Name"`:            shadowing{},
+		"withName.Name, since a second field":    shadowing{},
 		"codeError.code":                         &codeError{code: 1},
 	} {
 		cfg := actors.Config{Rails: []rail.Binding{rail.TCP("127.0.0.1:0")}, JSONTypes: map[string]any{"sample": sample}}
@@ -144,5 +146,51 @@ func TestUnknownJSONTypeIsRefusedAndCounted(t *testing.T) {
 		}
 		_, err := c.Node(0).Ask(within(t, time.Second), echo, withName{})
 		require.ErrorIs(t, err, actors.ErrUnknownType)
+	})
+}
+
+func TestStructThatEmbedsProtobufLosesNoField(t *testing.T) {
+	type tagged struct {
+		*wrapperspb.StringValue
+		Shard int `json:"-"`
+	}
+	onCluster(t, 2, nil, func(t *testing.T, c *actorstest.Cluster) {
+		echo, key := echoing(c.Node(1)), wrapperspb.String("key")
+		for _, header := range []map[string]string{nil, {actors.SerializerHeader: actors.SerializerJSON}} {
+			err := c.Node(0).Send(t.Context(), echo, &actor.MessageEnvelope{Header: header, Message: &Routed{key, 7}})
+			require.ErrorIs(t, err, actors.ErrNotProtobuf)
+		}
+		got, err := actors.Ask[*wrapperspb.StringValue](within(t, time.Second), c.Node(0).Node, echo, tagged{key, 7})
+		require.NoError(t, err)
+		require.Equal(t, "key", got.GetValue())
+	})
+}
+
+// parsed has a decoder that derives its unexported fields, and keeps numbers exact.
+type parsed struct {
+	Children []*parsed
+	Number   any
+	At       map[time.Time]bool
+	parent   *parsed
+}
+
+func (p *parsed) UnmarshalJSON(text []byte) error {
+	type plain parsed
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	err := decoder.Decode((*plain)(p))
+	for _, child := range p.Children {
+		child.parent = p
+	}
+	return err
+}
+
+func TestDecoderMayDeriveUnexportedFields(t *testing.T) {
+	onCluster(t, 2, func(c *actors.Config) { c.JSONTypes = map[string]any{"parsed": &parsed{}} }, func(t *testing.T, c *actorstest.Cluster) {
+		sent := &parsed{Children: []*parsed{{}}, Number: int64(1<<60 + 1), At: map[time.Time]bool{time.Now(): true}}
+		got, err := actors.Ask[*parsed](within(t, time.Second), c.Node(0).Node, echoing(c.Node(1)), sent)
+		require.NoError(t, err)
+		require.Same(t, got, got.Children[0].parent)
+		require.Equal(t, json.Number("1152921504606846977"), got.Number)
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"railyard/endpoint/flow/outbound"
 	"railyard/internal/base/peerclock"
 	"railyard/internal/protoactor"
+	"railyard/internal/protoactor/local"
 	"railyard/rma"
 	"railyard/wire"
 )
@@ -25,13 +26,20 @@ type letter struct {
 	header  actor.ReadonlyMessageHeader // nil or empty: none
 	message any
 	sender  *actor.PID // nil: none
+	kind    local.Kind // which follows from sender
 	// passed means that it is a request of this node, which an actor or a router here may have passed on.
 	passed bool
 }
 
 func letterOf(message any) letter {
 	header, m, sender := actor.UnwrapEnvelope(message)
-	return letter{header: header, message: m, sender: sender}
+	return letter{header: header, message: m}.from(sender)
+}
+
+// from returns the letter with that sender, which may be nil.
+func (l letter) from(sender *actor.PID) letter {
+	l.sender, l.kind = sender, local.KindOf(sender.GetId())
+	return l
 }
 
 // MessageUndelivered is published on the sender's EventStream for each remote message that did not, or may not have, reached its
@@ -82,7 +90,7 @@ func (n *Node) undelivered(to *endpoint.Endpoint, target *actor.PID, l letter, c
 	switch unknown := errors.Is(cause, rma.ErrOutcomeUnknown); {
 	case l.system:
 		n.system.DeadLetter.SendSystemMessage(target, l.message)
-	case isFuture(l.sender.GetId()):
+	case l.kind.IsRequest():
 		n.deadLetter(target, l.message, mute(l.sender, unknown))
 		n.requests.undelivered(l.sender, to, cause)
 	case unknown: // a DeadLetterResponse would invite a retry
@@ -107,7 +115,7 @@ func mute(sender *actor.PID, unknown bool) *actor.PID {
 // deadLetter publishes a dead letter. Protoactor answers its sender, which may be nil, in the calling goroutine. A local actor that could
 // block that goroutine is therefore left out of the event, and answered apart.
 func (n *Node) deadLetter(target *actor.PID, message any, sender *actor.PID) {
-	if sender != nil && !isFuture(sender.Id) && n.isLocal(sender.Address) {
+	if sender != nil && !isRequest(sender.Id) && n.isLocal(sender.Address) {
 		if p, alive := n.system.ProcessRegistry.GetLocal(sender.Id); alive && !protoactor.Prompt(p) {
 			n.inlets.PostUser(sender.Id, &actor.DeadLetterResponse{Target: target})
 			sender = nil
@@ -127,19 +135,18 @@ func (n *Node) returned(to *endpoint.Endpoint, m *outbound.Accepted, err error) 
 	target := actor.NewPID(m.Address, m.Target.S)
 	var message any
 	var errDecode error
-	local := errors.Is(err, endpoint.ErrOwnAddress)
-	if local {
+	own := errors.Is(err, endpoint.ErrOwnAddress)
+	if own {
 		message, errDecode = n.codec.Decode(m.Type.S, m.Payload, len(m.Payload) > wire.MaxInline)
 	} else {
 		message, errDecode = n.decodeForReport(m)
 	}
 	if errDecode != nil {
-		n.undelivered(to, target, letter{
-			message: &Undecoded{Type: m.Type.S, Size: len(m.Payload), Cause: errDecode}, sender: n.senderOf(m),
-		}, err)
+		undecoded := &Undecoded{Type: m.Type.S, Size: len(m.Payload), Cause: errDecode}
+		n.undelivered(to, target, letter{message: undecoded}.from(n.senderOf(m)), err)
 		return
 	}
-	if local {
+	if own {
 		n.loopBack(m, message)
 		return
 	}
@@ -149,8 +156,8 @@ func (n *Node) returned(to *endpoint.Endpoint, m *outbound.Accepted, err error) 
 	case *actor.Unwatch:
 		// There is nothing left to unwatch.
 	default:
-		system := m.System && !isFuture(target.Id) // a reply may travel as a system message
-		n.undelivered(to, target, letter{system: system, message: message, sender: n.senderOf(m)}, err)
+		system := m.System && !isRequest(target.Id) // a reply may travel as a system message
+		n.undelivered(to, target, letter{system: system, message: message}.from(n.senderOf(m)), err)
 	}
 }
 

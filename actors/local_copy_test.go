@@ -1,8 +1,11 @@
 package actors_test
 
 import (
+	"bufio"
+	"bytes"
 	"io"
 	"math/big"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -71,5 +74,57 @@ func TestCopyOfACallersPIDStillLeadsToItsCall(t *testing.T) {
 		reply, err := n.Ask(within(t, time.Second), front, marked)
 		require.NoError(t, err)
 		require.Equal(t, marked, reply)
+	})
+}
+
+// videoFrame has its own serializer, which carries only Body and the buffer of log.
+type videoFrame struct {
+	Body    *bytes.Buffer
+	log     *strings.Builder
+	Input   *bufio.Reader
+	ReplyTo *actor.PID
+	Attempt int
+}
+
+type frameSerializer struct{}
+
+func (frameSerializer) Name() string { return "frame" }
+
+func (frameSerializer) TypeName(message any) string {
+	if _, ok := message.(videoFrame); ok {
+		return "frame"
+	}
+	return ""
+}
+
+func (frameSerializer) Encode(message any) ([]byte, error) {
+	u := message.(videoFrame)
+	if u.Body.Len() == 0 {
+		return nil, io.ErrUnexpectedEOF
+	}
+	return []byte(u.Body.String() + "/" + u.log.String()), nil
+}
+
+func (frameSerializer) Decode(_ string, payload []byte) (any, error) {
+	body, log, _ := bytes.Cut(payload, []byte("/"))
+	u := videoFrame{Body: bytes.NewBuffer(body), log: new(strings.Builder)}
+	u.log.Write(log)
+	return u, nil
+}
+
+func TestLocalCopyHasWhatItsSerializerCarriesAndSharesTheRest(t *testing.T) {
+	onCluster(t, 1, func(c *actors.Config) { c.Serializers = []actors.Serializer{frameSerializer{}} }, func(t *testing.T, c *actorstest.Cluster) {
+		echo := echoing(c.Node(0))
+		sent := videoFrame{Body: bytes.NewBufferString("body"), log: new(strings.Builder), Input: bufio.NewReader(nil), ReplyTo: echo, Attempt: 2}
+		sent.log.WriteString("log")
+		got, err := actors.Ask[videoFrame](t.Context(), c.Node(0).Node, echo, sent)
+		require.NoError(t, err)
+		sent.Body.Reset()
+		sent.log.Reset()
+		require.Equal(t, "body log", got.Body.String()+" "+got.log.String())
+		require.Same(t, sent.Input, got.Input)
+		require.Same(t, echo, got.ReplyTo)
+		require.Equal(t, 2, got.Attempt)
+		require.ErrorIs(t, c.Node(0).Send(t.Context(), echo, sent), io.ErrUnexpectedEOF)
 	})
 }

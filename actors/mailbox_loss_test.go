@@ -16,6 +16,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/snapshot"
 )
@@ -176,6 +177,7 @@ func (r sparseRow) MarshalJSON() ([]byte, error) { return []byte("{}"), nil }
 
 // The actor keeps up at first, so that the sender's window has grown when it gets stuck.
 func TestMessagesThatGrowWhenDecodedStayWithinMaxMemory(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	const limit = 32 << 20
 	var rows []tagged
 	list := new(structpb.ListValue)

@@ -98,7 +98,7 @@ func (n *Node) noteMistake(event any) {
 	case dead.PID == nil:
 		m.warnOfMessage("a reply has no receiver: the message came from Send and not from a call, or Respond ran after Receive had "+
 			"returned (use actors.Await)", dead.Message)
-	case dead.PID.Address == protoactor.NoHost && !m.early[dead.PID.Id] && !isFuture(dead.PID.Id):
+	case dead.PID.Address == protoactor.NoHost && !m.early[dead.PID.Id] && !isRequest(dead.PID.Id):
 		m.warnOfMessage(`a message is for a PID with the address "nonhost", which no other node can reach; spawn that actor after `+
 			"actors.Start, or in Config.Setup", dead.Message, zap.String("actor", dead.PID.Id))
 	}

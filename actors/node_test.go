@@ -142,7 +142,7 @@ func (n testNode) inboxAddress(t *testing.T) string {
 }
 
 func TestRailsAreDiscovered(t *testing.T) {
-	n, err := Start(quietSystem(), Config{Secret: []byte("a secret")})
+	n, err := Start(quietSystem(), Config{Secret: []byte("a secret for tests only")})
 	require.NoError(t, err, "a secret is all that a Config needs")
 	require.NotEmpty(t, n.Address())
 	require.NoError(t, n.Shutdown(testContext(t)))

@@ -17,6 +17,7 @@ import (
 	"railyard/actors/actorstest"
 	"railyard/endpoint"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -209,6 +210,7 @@ func TestFreeRefusesMemoryOfAPutThatWaitsToConnect(t *testing.T) {
 
 // The gets overlap, so some reply is always in flight. One of them begins at every stage of the session's end.
 func TestShutdownBesideAStreamOfGets(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for offset := range 20 {
 		bubble.Test(t, func(t *testing.T) {
 			c := actorstest.New(t, 2, actorstest.Links(20*time.Millisecond, 0))

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -156,10 +157,10 @@ func testCancel(t *testing.T) {
 	for range 100 {
 		ops = append(ops, e.StartPut(region.Key(), 0, src))
 	}
-	for i := len(ops) - 1; i >= 0; i-- {
-		require.NoError(t, ops[i].Cancel(ctx))
-		require.True(t, ops[i].Finished())
-		if err := ops[i].Err(); err != nil {
+	for _, op := range slices.Backward(ops) {
+		require.NoError(t, op.Cancel(ctx))
+		require.True(t, op.Finished())
+		if err := op.Err(); err != nil {
 			require.ErrorIs(t, err, rma.ErrCanceled)
 		}
 	}

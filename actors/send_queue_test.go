@@ -10,11 +10,13 @@ import (
 
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 )
 
 // A sender that is ahead of the network pauses for at most 10 ms, so it still sends 100 messages a second.
 // docs/reference/limits.md states these figures.
 func TestKnownWeaknessASenderOutrunsALinkBelow100MessagesASecond(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	const size = 8 << 10
 	for perSecond, delay := range map[int]struct{ least, most time.Duration }{
 		200: {0, time.Second},

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/gob"
 	"errors"
-	"reflect"
 	"testing"
 	"unsafe"
 
@@ -104,11 +103,11 @@ func testMessagesGoByTheirSerializer(t *testing.T) {
 	require.Equal(t, "point", next(t, here.encoded, "gob's work"))
 	require.Equal(t, "point", next(t, there.decoded, "gob's work"))
 	require.Equal(t, []byte{}, append([]byte{}, sent([]byte{}).([]byte)...))
-	require.Equal(t, &order{ID: 3}, sent(genericJSON(t, "order", `{"ID":3}`)))
+	require.Equal(t, &order{ID: 3}, sent(&remote.JSONMessage{TypeName: "order", JSON: `{"ID":3}`}))
 	// By header, which protobuf messages otherwise do not need.
 	require.Equal(t, "as JSON", textOf(t, sent(headed(SerializerJSON, text("as JSON")))))
 	require.Equal(t, "a wrapper's JSON", textOf(t,
-		sent(genericJSON(t, "google.protobuf.StringValue", `"a wrapper's JSON"`))))
+		sent(&remote.JSONMessage{TypeName: "google.protobuf.StringValue", JSON: `"a wrapper's JSON"`})))
 	require.Equal(t, "plain", textOf(t, sent(headed(SerializerProtobuf, text("plain")))))
 	require.Empty(t, there.decoded)
 	require.Equal(t, &point{X: 5}, sent(headed("gob", text("12345"))))
@@ -122,15 +121,6 @@ func testMessagesGoByTheirSerializer(t *testing.T) {
 	require.Equal(t, "its own header wins", textOf(t, next(t, got, "the message").message))
 }
 
-// genericJSON returns protoactor's message for JSON of an unknown type, whose name depends on its version.
-func genericJSON(t *testing.T, typeName, text string) any {
-	t.Helper()
-	message, err := remote.Deserialize([]byte(text), "no such type", 1)
-	require.NoError(t, err)
-	reflect.ValueOf(message).Elem().FieldByName("TypeName").SetString(typeName)
-	return message
-}
-
 // Raw bytes that are too large for a batch are copied when they are sent, but not when they arrive.
 func TestRawBytesAreCopiedOnce(t *testing.T) { virtually(t, testRawBytesAreCopiedOnce) }
 
@@ -140,7 +130,9 @@ func testRawBytesAreCopiedOnce(t *testing.T) {
 	large := make([]byte, wire.MaxInline+1)
 	o := takeOutgoing()
 	require.NoError(t, p.prepare(o, letterOf(large)))
-	require.False(t, unsafe.SliceData(large) == unsafe.SliceData(o.Payload), "the sender has not copied")
+	require.True(t, unsafe.SliceData(large) == unsafe.SliceData(o.Payload), "a caller has copied")
+	o.copyUnlessWaiting()
+	require.False(t, unsafe.SliceData(large) == unsafe.SliceData(o.Payload), "a sender that does not wait has not copied")
 	message, err := b.codec.Decode(o.Type.S, large, true)
 	o.free()
 	require.NoError(t, err)
@@ -201,9 +193,9 @@ func TestWhatSerializersCannotRead(t *testing.T) {
 		"it makes nothing":    {b, &point{X: 2}, ErrBadPayload, "returned nil"},
 		"it fails":            {b, &point{X: 3}, ErrBadPayload, "torn"},
 		"other JSON":          {b, order{ID: 1}, ErrBadPayload, "order"},
-		"no JSON":             {b, genericJSON(t, "order", "{"), ErrBadPayload, "order"},
-		"no such JSON type":   {b, genericJSON(t, "x", "{}"), ErrUnknownType, "json"},
-		"no JSON of its type": {b, genericJSON(t, "google.protobuf.BoolValue", "7"), ErrBadPayload, "BoolValue"},
+		"no JSON":             {b, &remote.JSONMessage{TypeName: "order", JSON: "{"}, ErrBadPayload, "order"},
+		"no such JSON type":   {b, &remote.JSONMessage{TypeName: "x", JSON: "{}"}, ErrUnknownType, "json"},
+		"no JSON of its type": {b, &remote.JSONMessage{TypeName: "google.protobuf.BoolValue", JSON: "7"}, ErrBadPayload, "BoolValue"},
 		"a batch of unknown types": {b, &cluster.PubSubBatchTransport{TypeNames: []string{"no.such"},
 			Envelopes: []*cluster.PubSubEnvelope{{}}}, ErrBadPayload, "PubSubBatchTransport"},
 		"a batch that points nowhere": {b, &cluster.PubSubBatchTransport{Envelopes: []*cluster.PubSubEnvelope{{TypeId: 7}}},

@@ -18,6 +18,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 	"railyard/rail"
 	"railyard/rail/railtest"
 	"railyard/rma"
@@ -60,6 +61,7 @@ func TestActorsFromSetupHaveTheirNodeAndAddress(t *testing.T) {
 }
 
 func TestPeersWaitForSetup(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	for _, callsOut := range []bool{false, true} {
 		for _, takes := range []time.Duration{0, 5 * time.Second, 25 * time.Second} {
 			t.Run(fmt.Sprintf("%s, calls out: %t", takes, callsOut), func(t *testing.T) { testPeersWaitForSetup(t, takes, callsOut) })

@@ -13,10 +13,12 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/actorstest"
+	"railyard/internal/support/testenv"
 )
 
 // A dispatcher stalls for 5 s, and then forwards a backlog whose callers have given up to a worker that is 80 % busy.
 func TestForwardedCallsWhoseCallersHaveGivenUpAreShed(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	const patience = 500 * time.Millisecond
 	for name, call := range map[string]func(*actorstest.Node, *actor.PID) error{
 		"deadline": func(n *actorstest.Node, to *actor.PID) error {

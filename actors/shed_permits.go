@@ -110,7 +110,7 @@ func (q *requests) grantPermit(from *endpoint.Endpoint, sender *actor.PID, ticke
 	}
 	if r := q.own(sender); r != nil {
 		r.Want(request.Permit{Holder: from, Ticket: ticket, Recall: notice(wire.NoticePermitRecalled)}, notice(wire.NoticePermitGranted))
-	} else if q.isOwn(sender) && q.table.GivenUp.Has(sender.Id) {
+	} else if sender != nil && q.node.isLocal(sender.Address) && q.table.GivenUp.Has(sender.Id) {
 		notice(wire.NoticePermitGranted)()
 	}
 }

@@ -216,6 +216,7 @@ func (e *episode) judge(err error) string {
 
 // A call is refused if, and only if, it has waited for a busy actor and its caller learns of that.
 func TestRandomCallsToActorsThatShed(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	first := testenv.Seed(t)
 	for seed := first; seed < first+*shedSeeds; seed++ {
 		bubble.Test(t, func(t *testing.T) {

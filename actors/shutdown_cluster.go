@@ -18,23 +18,26 @@ import (
 // grainPoll is how often a grain that has called Shutdown checks whether the others have stopped.
 const grainPoll = 10 * time.Millisecond
 
-// runWithCluster is run for a node whose cluster is from membership.Join.
-func (s *stopper) runWithCluster(ctx context.Context, c nodeapi.Cluster, from callSite) error {
-	n := s.node
-	if from.grain || from.await { // a grain may cancel ctx after its early return, and an Await's ends when its grain is handed over
-		deadline, limited := ctx.Deadline()
-		ctx = context.WithoutCancel(ctx)
-		if limited {
-			var cancel context.CancelFunc
-			ctx, cancel = context.WithDeadline(ctx, deadline)
-			defer cancel()
-		}
+// clusterContext returns the context for a member's shutdown. A grain may cancel ctx after its early return, and an Await's ends when its
+// grain is handed over, so only the deadline of those counts.
+func clusterContext(ctx context.Context, from callSite) (context.Context, context.CancelFunc) {
+	if !from.grain && !from.await {
+		return ctx, func() {}
 	}
+	if deadline, limited := ctx.Deadline(); limited {
+		return context.WithDeadline(context.WithoutCancel(ctx), deadline)
+	}
+	return context.WithoutCancel(ctx), func() {}
+}
+
+// runWithCluster is run for a node whose cluster is from membership.Join.
+func (s *stopper) runWithCluster(ctx context.Context, c nodeapi.Cluster, inNode bool) error {
+	n := s.node
 	if n.gate.ready.Load() { // otherwise it has had no grains
 		c.Leave(ctx)
 	}
 	n.phase.Enter(shutdown.Draining)
-	err := s.run(ctx, from.node)
+	err := s.run(ctx, inNode)
 	go c.Close() // it waits for Join, and for protoactor's actors
 	if running := n.hooks.Census.Running(); running > 0 && n.gate.ready.Load() {
 		err = errors.Join(err, fmt.Errorf("grains that have not stopped: %d", running))

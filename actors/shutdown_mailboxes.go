@@ -28,15 +28,31 @@ func (s *stopper) watchMailboxes() *mailboxWait {
 	return &mailboxWait{s, time.Now(), s.node.inlets.Progress()}
 }
 
-// finish waits for the actors while any makes progress, and reports the messages that are left then.
-func (w *mailboxWait) finish(ctx context.Context) error {
-	n := w.node
-	left := slices.DeleteFunc(n.inlets.Unhandled(), func(u inlet.Unhandled) bool { return toleratesLoss(u.Actor) })
+// finish waits for the messages, and then for the Awaits that are open.
+func (w *mailboxWait) finish(ctx context.Context, inNode bool) error {
 	if _, limited := ctx.Deadline(); !limited {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, n.cfg.OutageLimit)
+		ctx, cancel = context.WithTimeout(ctx, w.node.cfg.OutageLimit)
 		defer cancel()
 	}
+	return errors.Join(w.finishMessages(ctx), w.finishAwaits(ctx, inNode))
+}
+
+// finishAwaits waits for the Awaits that those messages have begun since the earlier steps.
+func (w *mailboxWait) finishAwaits(ctx context.Context, inNode bool) error {
+	w.jobs.IncludeRemote()
+	wait := w.newWait(ctx, w.jobs.Remaining)
+	wait.run(ctx, forever, w.stallLimit(wait, inNode))
+	if open, _ := w.jobs.Remaining(); open > 0 {
+		return fmt.Errorf("Awaits that have not finished: %d", open) //nolint:staticcheck // Await is a name
+	}
+	return nil
+}
+
+// finishMessages waits for the actors while any makes progress, and reports the messages that are left then.
+func (w *mailboxWait) finishMessages(ctx context.Context) error {
+	n := w.node
+	left := slices.DeleteFunc(n.inlets.Unhandled(), func(u inlet.Unhandled) bool { return toleratesLoss(u.Actor) })
 	// An actor that was waiting for a peer has only just been released, so even one that seems stuck gets a moment.
 	moment, started, moved := part(ctx, 4, callerStall), time.Now(), w.began
 	for {

@@ -15,7 +15,7 @@ import (
 // This file lets the application use the puts that its node has confirmed before a shutdown.
 
 // OutlastsActors implements endpoint.Host. An actor that finishes its work may be reading a stream, or waiting for a future.
-func (host) OutlastsActors(target string) bool { return stream.IsEnd(target) || isFuture(target) }
+func (host) OutlastsActors(target string) bool { return stream.IsEnd(target) || isRequest(target) }
 
 // finishNotifications refuses further puts that would notify an actor. It then waits for the notifications of those that have succeeded,
 // and for the Awaits that they have begun.

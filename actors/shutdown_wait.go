@@ -3,12 +3,19 @@ package actors
 import (
 	"context"
 	"math"
+	"reflect"
+	"runtime"
+	"strings"
 	"time"
 
 	"railyard/actors/internal/inlet"
+	"railyard/endpoint"
+	"railyard/internal/protoactor"
+	"railyard/internal/protoactor/local"
+	"railyard/rail"
 )
 
-// This file bounds Shutdown's waits for the application.
+// This part bounds Shutdown's waits for the application.
 
 // part returns one nth of the time that ctx leaves, and at most limit.
 func part(ctx context.Context, n, limit time.Duration) time.Duration {
@@ -59,9 +66,55 @@ func (w *workWait) run(ctx context.Context, limit, stall time.Duration) {
 
 // drain runs a wait for the application's actors, within the limits of one step.
 func (s *stopper) drain(ctx context.Context, w *workWait, inNode bool) {
-	stall := s.node.cfg.shutdownWait()
+	w.run(ctx, part(ctx, 2, s.node.cfg.OutageLimit), s.stallLimit(w, inNode))
+}
+
+// stallLimit returns how long a wait for the application's actors goes on without progress.
+func (s *stopper) stallLimit(w *workWait, inNode bool) time.Duration {
 	if inNode { // the caller may be a reader that the wait depends on
-		stall = min(stall, w.callerStall)
+		return min(s.node.cfg.shutdownWait(), w.callerStall)
 	}
-	w.run(ctx, part(ctx, 2, s.node.cfg.OutageLimit), stall)
+	return s.node.cfg.shutdownWait()
+}
+
+// ended returns a context that has ended.
+func ended() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}
+
+// This part finds out from its stack what the caller of Shutdown is in the middle of, since Shutdown cannot wait for that.
+
+var (
+	endpointPackage = reflect.TypeFor[endpoint.Manager]().PkgPath()
+	railPackage     = reflect.TypeFor[rail.Event]().PkgPath() + "."
+)
+
+// callSite is what a goroutine that calls Shutdown is in the middle of.
+type callSite struct {
+	actor      bool // a handler or an Await
+	grain      bool // a grain's handler or continuation
+	await      bool // the work of an Await
+	node       bool // a callback from the network side or the activator
+	delivering bool // a peer's message
+	activator  bool // a spawn, or its supervision
+}
+
+func caller() (from callSite) {
+	stack := make([]uintptr, 1024)
+	frames := runtime.CallersFrames(stack[:runtime.Callers(1, stack)])
+	for more := true; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		in := func(prefix string) bool { return strings.HasPrefix(frame.Function, prefix) }
+		activator := in(ownPackage + "/internal/spawn.(*activator)")
+		from.actor = from.actor || protoactor.RunsActor(frame.Function) || frame.Function == taskWork
+		from.grain = from.grain || protoactor.RunsGrain(frame.Function) || local.ContinuesGrain(frame.Function)
+		from.await = from.await || frame.Function == taskWork
+		from.node = from.node || in(endpointPackage+".") || in(endpointPackage+"/internal/") || in(railPackage) || activator
+		from.delivering = from.delivering || in(ownPackage+".(*posting).") || in(ownPackage+".host.Decode")
+		from.activator = from.activator || activator || protoactor.RunsPool(frame.Function) // a spawn waits for its pool's routees
+	}
+	return from
 }

@@ -10,10 +10,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/testenv"
 )
 
 // Writes that share a put arrive without a later write or Close, and their credit comes back exactly.
 func TestBatchedStreamWrites(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	overEach(t, func(t *testing.T, change ...func(*Config)) {
 		a, b := node(t, change...), node(t, append(change, func(c *Config) { c.StreamWindow = 256 << 10 })...)
 		from, to := openStream(t, a, b)

@@ -16,6 +16,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/testenv"
 )
 
 // busyStreams keeps streams between two nodes full, over rails of 10 MB/s.
@@ -67,6 +68,7 @@ func (b *busyStreams) open() (from, to net.Conn) {
 }
 
 func TestBusyStreamsDoNotOutrunTheRails(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	t.Parallel()
 	withBusyStreams(t, 4<<20, func(t *testing.T, b *busyStreams) {
 		time.Sleep(2 * time.Second) // virtual

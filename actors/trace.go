@@ -6,6 +6,7 @@ import (
 
 	"github.com/asynkron/protoactor-go/actor"
 
+	"railyard/actors/internal/nodeapi"
 	"railyard/rma"
 )
 
@@ -30,7 +31,7 @@ type Operation struct {
 
 // traceCall returns the request to send, and the function to call at the end, which may be nil.
 func (n *Node) traceCall(ctx context.Context, to *actor.PID, message any) (any, func(error)) {
-	if n.cfg.Tracer == nil {
+	if n.cfg.Tracer == nil || to.GetId() == nodeapi.TopicsID {
 		return message, nil
 	}
 	op := Operation{Kind: "call", Node: to.GetAddress(), Actor: to.GetId(), Message: actor.UnwrapEnvelopeMessage(message)}

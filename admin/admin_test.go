@@ -271,7 +271,7 @@ func TestOtherSitesGetNothing(t *testing.T) {
 
 func TestATokenIsAskedFor(t *testing.T) {
 	token := "0123456789abcdef-right"
-	l := newLooked(t, Config{Token: token})
+	l := newLooked(t, Config{Token: token, Panels: []Panel{{Name: "demo", Script: []byte("export default {};")}}})
 	get := func(edit func(*http.Request)) int {
 		code, text, _ := ask(t, "GET", l.URL()+"api/state", "", edit)
 		assert.Equal(t, code == http.StatusOK, strings.Contains(text, "look"))
@@ -282,43 +282,35 @@ func TestATokenIsAskedFor(t *testing.T) {
 	}
 	assert.Equal(t, http.StatusUnauthorized, get(nil))
 	assert.Equal(t, http.StatusUnauthorized, get(bearer("0123456789abcdef-wrong")))
-	assert.Equal(t, http.StatusUnauthorized, get(func(r *http.Request) {
-		r.AddCookie(&http.Cookie{Name: newGuard(token).cookie, Value: token})
-	}))
 	assert.Equal(t, http.StatusOK, get(bearer(token)))
 	assert.Equal(t, http.StatusOK, get(func(r *http.Request) { bearer(token)(r); r.Host = "node.example" }), "any name will do")
 
-	form := func(token string) (int, http.Header) {
-		code, _, h := ask(t, "POST", l.URL()+"login", url.Values{"token": {token}}.Encode(), func(r *http.Request) {
+	form := func(token string) (int, string) {
+		code, text, h := ask(t, "POST", l.URL()+"login", url.Values{"token": {token}}.Encode(), func(r *http.Request) {
 			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-			r.Header.Set("Accept", "text/html")
 		})
-		return code, h
+		assert.Empty(t, h.Get("Set-Cookie"), "a browser would send it to the host's other ports")
+		return code, text
 	}
-	code, text, _ := ask(t, "GET", l.URL(), "", func(r *http.Request) { r.Header.Set("Accept", "text/html") })
+	for path, want := range map[string]int{"": 200, "page.js": 200, "panels.js": 200, "panel/demo.js": 200, "login": 303,
+		"api/stream": 401, "metrics": 401, "log": 401, "page.js/../metrics": 401, "nothing": 401} {
+		code, _, _ := ask(t, "GET", l.URL()+path, "", nil)
+		assert.Equal(t, want, code, path)
+	}
+	code, _ := form("nonsense")
 	assert.Equal(t, http.StatusUnauthorized, code)
-	assert.Contains(t, text, `name="token"`)
-	code, h := form("nonsense")
-	assert.Equal(t, http.StatusUnauthorized, code)
-	assert.Empty(t, h.Get("Set-Cookie"))
-	code, h = form(token)
-	assert.Equal(t, http.StatusSeeOther, code)
-	cookie := h.Get("Set-Cookie")
-	assert.Contains(t, cookie, "HttpOnly")
-	assert.Contains(t, cookie, "SameSite=Strict")
-	assert.NotContains(t, cookie, token)
-	pass := func(r *http.Request) { r.Header.Set("Cookie", strings.SplitN(cookie, ";", 2)[0]) }
+	code, text := form(token)
+	assert.Equal(t, http.StatusOK, code)
+	assert.NotContains(t, text, token)
+	pass := func(r *http.Request) { r.Header.Set(passHeader, text) }
 	assert.Equal(t, http.StatusOK, get(pass))
-	for _, method := range []string{"GET", "POST"} {
-		code, _, h = ask(t, method, l.URL()+"login", "", pass)
-		assert.Equal(t, "303 /", fmt.Sprint(code, " ", h.Get("Location")))
-	}
+	assert.Equal(t, http.StatusUnauthorized, get(func(r *http.Request) { r.Header.Set(passHeader, newGuard(token+"2").pass) }))
 	for i := range 30 {
 		form("nonsense")
 		assert.Equal(t, http.StatusUnauthorized, get(bearer(strings.Repeat("x", i))))
 	}
 	code, _ = form(token)
-	assert.Equal(t, http.StatusSeeOther, code, "wrong tokens lock nobody out")
+	assert.Equal(t, http.StatusOK, code, "wrong tokens lock nobody out")
 	assert.Equal(t, http.StatusOK, get(bearer(token)))
 	assert.Equal(t, http.StatusOK, get(pass), "who is in stays in")
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
+	"io"
 	"net"
 	"net/http"
 	"net/netip"
@@ -15,16 +16,17 @@ const (
 	// policy lets the page use what comes from here, and nothing else; nobody may put it into a frame.
 	policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; " +
 		"form-action 'self'; base-uri 'none'; frame-ancestors 'none'"
+	// passHeader carries the pass. It is not a cookie, which a browser would send to every port of the host, and not Authorization, which a
+	// proxy may need.
+	passHeader = "Railyard-Pass"
 )
 
 // guard authorizes requests. It does not throttle wrong tokens: a throttle stops guessing only if it refuses the right token too, and then
 // any client can lock the operator out. The token's length is the defense.
 type guard struct {
 	token []byte // hashed; nil: none
-	// cookie and pass are the name and value of the cookie of who has shown it. A browser shares cookies among the ports of a host, so
-	// each token has its own name.
-	cookie, pass string
-	cross        *http.CrossOriginProtection
+	pass  string // what the page keeps instead of the token
+	cross *http.CrossOriginProtection
 }
 
 func newGuard(token string) *guard {
@@ -33,16 +35,14 @@ func newGuard(token string) *guard {
 		sum := sha256.Sum256([]byte(token))
 		g.token = sum[:]
 		mac := hmac.New(sha256.New, []byte(token))
-		_, _ = mac.Write([]byte("railyard admin page")) // a hash takes everything
+		_, _ = mac.Write([]byte("railyard admin pass")) // a hash takes everything
 		g.pass = hex.EncodeToString(mac.Sum(nil))
-		name := sha256.Sum256([]byte(g.pass))
-		g.cookie = "railyard-" + hex.EncodeToString(name[:4])
 	}
 	return g
 }
 
-// wrap puts the guard before a handler.
-func (g *guard) wrap(next http.Handler) http.Handler {
+// wrap puts the guard before a handler. public reports whether a request needs no token.
+func (g *guard) wrap(next http.Handler, public func(*http.Request) bool) http.Handler {
 	if g.token == nil {
 		next = ownersOnly(next)
 	}
@@ -57,17 +57,15 @@ func (g *guard) wrap(next http.Handler) http.Handler {
 		case g.token == nil && !local(r.Host):
 			http.Error(w, "invalid Host header: use 127.0.0.1 or localhost",
 				http.StatusMisdirectedRequest)
+		case g.token != nil && r.Method == http.MethodPost && r.URL.Path == "/login":
+			g.cross.Handler(http.HandlerFunc(g.login)).ServeHTTP(w, r)
 		case g.token == nil, g.known(r):
 			markAuthorized(r.Context())
 			next.ServeHTTP(w, r)
-		case r.Method == http.MethodPost && r.URL.Path == "/login":
-			g.cross.Handler(http.HandlerFunc(g.login)).ServeHTTP(w, r)
-		case r.URL.Path == readyPath:
+		case public(r):
 			next.ServeHTTP(w, r)
-		case r.Method == http.MethodGet && (r.URL.Path == "/page.css" || r.URL.Path == "/icon.svg"):
-			next.ServeHTTP(w, r) // nothing of the node is in them
 		default:
-			g.ask(w, r)
+			refuse(w, "token required: send Authorization: Bearer TOKEN")
 		}
 	})
 }
@@ -99,9 +97,9 @@ func local(host string) bool {
 	return err == nil && ip.IsLoopback()
 }
 
-// known tells whether the request shows the token, or the cookie that it earned.
+// known reports whether the request shows the token, or the pass that it earned.
 func (g *guard) known(r *http.Request) bool {
-	if c, err := r.Cookie(g.cookie); err == nil && subtle.ConstantTimeCompare([]byte(c.Value), []byte(g.pass)) == 1 {
+	if subtle.ConstantTimeCompare([]byte(r.Header.Get(passHeader)), []byte(g.pass)) == 1 {
 		return true
 	}
 	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
@@ -113,34 +111,20 @@ func (g *guard) right(token string) bool {
 	return subtle.ConstantTimeCompare(sum[:], g.token) == 1
 }
 
-// login takes the token from the page's form.
+// login answers the token from the page's form with the pass.
 func (g *guard) login(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxCommand)
 	if !g.right(r.PostFormValue("token")) {
-		g.ask(w, r)
+		refuse(w, "Invalid token.")
 		return
 	}
-	http.SetCookie(w, &http.Cookie{Name: g.cookie, Value: g.pass, Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode})
-	http.Redirect(w, r, "/", http.StatusSeeOther)
+	w.Header().Set("Cache-Control", "no-store")
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	_, _ = io.WriteString(w, g.pass)
 }
 
-// ask says that a token is wanted, to people with a form.
-func (g *guard) ask(w http.ResponseWriter, r *http.Request) {
+func refuse(w http.ResponseWriter, why string) {
 	w.Header().Set("WWW-Authenticate", `Bearer realm="railyard"`)
 	w.Header().Set("Cache-Control", "no-store")
-	if !strings.Contains(r.Header.Get("Accept"), "text/html") {
-		http.Error(w, "token required: send Authorization: Bearer TOKEN", http.StatusUnauthorized)
-		return
-	}
-	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.WriteHeader(http.StatusUnauthorized)
-	wrong := ""
-	if r.Method == http.MethodPost {
-		wrong = `<p class="alert" role="alert">Invalid token.</p>`
-	}
-	_, _ = w.Write([]byte(`<!doctype html><html lang="en"><head><meta charset="utf-8"><title>Railyard</title>
-<meta name="viewport" content="width=device-width"><link rel="icon" href="/icon.svg"><link rel="stylesheet" href="/page.css"></head>
-<body class="login"><main><h1>Railyard</h1><form method="post" action="/login">` + wrong + `
-<label>Admin token <input type="password" name="token" autocomplete="current-password" required autofocus></label>
-<button>Sign in</button></form></main></body></html>`))
+	http.Error(w, why, http.StatusUnauthorized)
 }

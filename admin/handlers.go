@@ -38,12 +38,13 @@ func (s *Server) handler(scrape http.Handler) http.Handler {
 	}
 	index, _ := fs.ReadFile(files, "page/index.html") // it is embedded
 	mux.Handle("GET /{$}", file("index.html", index))
-	mux.Handle("GET /login", http.RedirectHandler("/", http.StatusSeeOther)) // the guard answers those who are not signed in
-	mux.Handle("POST /login", http.RedirectHandler("/", http.StatusSeeOther))
+	mux.Handle("GET /login", http.RedirectHandler("/", http.StatusSeeOther))
+	mux.Handle("POST /login", http.RedirectHandler("/", http.StatusSeeOther)) // with a token, the guard answers instead
 	mux.HandleFunc("GET /api/state", s.serveState)
 	mux.HandleFunc("GET /api/stream", s.serveStream)
 	mux.HandleFunc("POST /api/drain", s.serveDrain)
 	mux.HandleFunc("POST /api/undrain", s.serveDrain)
+	mux.HandleFunc("POST /api/drop", s.serveDrop)
 	mux.Handle("GET /metrics", scrape)
 	if s.cfg.LogLevel != nil {
 		mux.Handle("GET /log", s.cfg.LogLevel)
@@ -63,8 +64,15 @@ func (s *Server) handler(scrape http.Handler) http.Handler {
 		}
 	}
 	mux.Handle("GET /panels.js", file("panels.js", []byte("export default ["+strings.Join(scripts, ", ")+"];\n")))
-	return newGuard(s.cfg.Token).wrap(mux)
+	return newGuard(s.cfg.Token).wrap(mux, func(r *http.Request) bool {
+		h, _ := mux.Handler(r)
+		_, isFile := h.(staticFile)
+		return isFile || r.URL.Path == readyPath || r.URL.Path == "/login"
+	})
 }
+
+// staticFile serves a part of the page. That needs no token: a browser loads it without our header, and nothing of the node is in it.
+type staticFile struct{ http.Handler }
 
 const readyPath = "/ready"
 
@@ -97,7 +105,7 @@ func file(name string, body []byte) http.Handler {
 	sum := fnv.New64a()
 	_, _ = sum.Write(body) // a hash takes everything
 	tag := `"` + hex.EncodeToString(sum.Sum(nil)) + `"`
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return staticFile{http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h := w.Header()
 		h.Set("Content-Type", kinds[path.Ext(name)])
 		h.Set("Cache-Control", "no-cache")
@@ -107,7 +115,7 @@ func file(name string, body []byte) http.Handler {
 			return
 		}
 		_, _ = w.Write(body) // who has hung up is not told
-	})
+	})}
 }
 
 func (s *Server) serveState(w http.ResponseWriter, _ *http.Request) {

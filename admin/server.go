@@ -64,7 +64,7 @@ type Config struct {
 	Collectors []prometheus.Collector
 	// Panels adds the application's sections to the dashboard.
 	Panels []Panel
-	// Drainer serves POST /api/drain and /api/undrain. If it is nil, they answer 501.
+	// Drainer serves POST /api/drain and /api/undrain, and /api/drop if it is a [Dropper] too. Otherwise they answer 501.
 	Drainer Drainer
 }
 

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io/fs"
+	"math"
 	"net"
 	"net/http"
 	"net/netip"
@@ -20,10 +22,40 @@ func checkUser(r *http.Request) error {
 		return errNoOwner
 	}
 	user, err := ownerOf(client, server.AddrPort())
-	if err == nil && user != 0 && user != os.Geteuid() {
+	switch {
+	case err != nil:
+		return err
+	case user != 0 && user != os.Geteuid():
 		return fmt.Errorf("the client runs as user %d", user)
 	}
-	return err
+	return checkMapped(os.DirFS("/proc"), user)
+}
+
+// checkMapped returns an error if a user's number may stand for others too. Linux shows every user that the process's user namespace does
+// not map as the overflow user.
+func checkMapped(proc fs.FS, user int) error {
+	overflow := "65534" // the kernel's default, for a /proc without its sys folder
+	if text, err := fs.ReadFile(proc, "sys/kernel/overflowuid"); err == nil {
+		overflow = strings.TrimSpace(string(text))
+	}
+	if strconv.Itoa(user) != overflow {
+		return nil
+	}
+	text, err := fs.ReadFile(proc, "self/uid_map")
+	if errors.Is(err, fs.ErrNotExist) { // the kernel has no user namespaces
+		return nil
+	}
+	var mapped uint64
+	for line := range strings.Lines(string(text)) {
+		var inside, outside, count uint64
+		if _, err := fmt.Sscan(line, &inside, &outside, &count); err == nil {
+			mapped += count
+		}
+	}
+	if mapped < math.MaxUint32 {
+		return fmt.Errorf("%w: this user namespace shows all users outside it as user %d", errNoOwner, user)
+	}
+	return nil
 }
 
 var errNoOwner = errors.New("the client's user is unknown")

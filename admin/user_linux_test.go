@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/fstest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -37,6 +38,10 @@ func (d *countedDrains) Drain(_ context.Context, nic string) error      { return
 func (d *countedDrains) ForceDrain(_ context.Context, nic string) error { return d.Undrain(nic) }
 func (d *countedDrains) Undrain(string) error                           { d.Add(1); return nil }
 
+func (d *countedDrains) DropFailure(_ context.Context, id string) (bool, error) {
+	return true, d.Undrain(id)
+}
+
 func TestAnotherUserChangesNothingWithoutTheToken(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("it needs root, to act as another user")
@@ -47,7 +52,7 @@ func TestAnotherUserChangesNothingWithoutTheToken(t *testing.T) {
 		changes, level := new(countedDrains), zap.NewAtomicLevel()
 		page := newLooked(t, Config{Token: token, Drainer: changes, LogLevel: level, Panels: []Panel{{Name: "p", Act: changes.Drain}}})
 		status := func(method, path string) int {
-			r, err := http.NewRequestWithContext(t.Context(), method, page.URL()+path+"?nic=eth0&force=true&level=debug", nil)
+			r, err := http.NewRequestWithContext(t.Context(), method, page.URL()+path+"?nic=eth0&force=true&level=debug&id=x", nil)
 			require.NoError(t, err)
 			r.Header.Set("Authorization", "Bearer "+token)
 			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
@@ -57,14 +62,14 @@ func TestAnotherUserChangesNothingWithoutTheToken(t *testing.T) {
 			return answer.StatusCode
 		}
 		assert.Equal(t, http.StatusOK, status(http.MethodGet, "api/state"))
-		for path, method := range map[string]string{"api/drain": "POST", "api/undrain": "POST", "panel/p": "POST", "log": "PUT"} {
+		for path, method := range map[string]string{"api/drain": "POST", "api/undrain": "POST", "api/drop": "POST", "panel/p": "POST", "log": "PUT"} {
 			assert.Equal(t, token == "", status(method, path) == http.StatusForbidden, path)
 		}
 		if token == "" {
 			assert.Zero(t, changes.Load())
 			assert.Equal(t, zap.InfoLevel, level.Level())
 		} else {
-			assert.EqualValues(t, 3, changes.Load())
+			assert.EqualValues(t, 4, changes.Load())
 			assert.Equal(t, zap.DebugLevel, level.Level())
 		}
 	}
@@ -90,4 +95,17 @@ func TestOnlyAnOpenSocketHasAnOwner(t *testing.T) {
 			assert.ErrorIs(t, err, errNoOwner)
 		})
 	}
+}
+
+func TestOverflowUserIsTrustedOnlyIfAllUsersAreMapped(t *testing.T) {
+	proc := func(overflow, mapping string) fstest.MapFS {
+		return fstest.MapFS{"sys/kernel/overflowuid": {Data: []byte(overflow + "\n")}, "self/uid_map": {Data: []byte(mapping)}}
+	}
+	const host, rootless = "         0          0 4294967295\n", "0 1000 1\n1 100000 65536\n"
+	assert.NoError(t, checkMapped(proc("65534", host), 65534))
+	assert.NoError(t, checkMapped(proc("65534", rootless), 1000))
+	assert.NoError(t, checkMapped(fstest.MapFS{}, 65534), "a kernel without user namespaces")
+	assert.ErrorIs(t, checkMapped(proc("65534", rootless), 65534), errNoOwner)
+	assert.ErrorIs(t, checkMapped(proc("0", rootless), 0), errNoOwner)
+	assert.ErrorIs(t, checkMapped(fstest.MapFS{"self/uid_map": {Data: []byte(rootless)}}, 65534), errNoOwner)
 }

@@ -63,7 +63,7 @@ const (
 	kindCards = "cards"
 )
 
-// The transports that tests run over. guest_test.go replaces them with verbs in the RDMA virtual machine.
+// The transports that tests run over. rdma_guest_test.go replaces them with verbs in the RDMA virtual machine.
 var (
 	mainKinds   = []string{railtest.KindPipe, rail.KindTCP}
 	streamKinds = []string{kindTLS}

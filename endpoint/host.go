@@ -30,6 +30,9 @@ type Host interface {
 
 	// SlowToDecode is that of session.DecodeQueueOwner. It is called with an endpoint's lock.
 	SlowToDecode(typeName string, payload []byte, concurrent bool) bool
+	// MemoryWanted returns nil if such a message for a target may be decoded now. Otherwise it returns a channel that is closed when it is
+	// time to ask again, which is within a second.
+	MemoryWanted(target string) <-chan struct{}
 	// Decode decodes such a message of the peer, and returns a function that does the rest of DeliverHeld. The caller may drop that if
 	// the session has ended. Decode does not panic, but it may never return.
 	Decode(from *Endpoint, d *session.Delivery, waited time.Duration, beforeShutdown bool) (deliver func())

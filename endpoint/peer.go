@@ -19,6 +19,15 @@ func PeerOf(e *Endpoint) Peer { return Peer{e} }
 // Outbox returns the session's outbox, for its receipts.
 func (p Peer) Outbox() *outbound.Outbox { return p.e.outbox }
 
+// Reach returns nil unless the session is silent. It then dials the peer anew, and returns why that fails.
+func (p Peer) Reach(ctx context.Context) error {
+	if !p.e.silent() {
+		return nil
+	}
+	_, err := p.e.m.locator.FindNode(ctx, p.e.address, p.e.address)
+	return err
+}
+
 // agreed reports whether the first handshake has succeeded.
 func (e *Endpoint) agreed() bool {
 	e.mu.Lock()

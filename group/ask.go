@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -97,7 +98,7 @@ func askMany[R any](ctx context.Context, g *Group, t tally, requestOf func(rank,
 			finished <- in.rank.Rank
 		}()
 	}
-	for pending := len(called) - 1; pending >= 0; pending-- {
+	for pending := range slices.Backward(called) {
 		i := <-finished
 		t.add(i, results[i].Err)
 		if t.decided(pending) {

@@ -142,6 +142,16 @@ func (in *incarnation) silentFor(limit time.Duration) bool {
 	return time.Since(in.heard) > limit+2*in.roundTrip
 }
 
+// shortenRoundTrip takes the round trips of the rails, since those of calls include the time that the host has needed.
+func (in *incarnation) shortenRoundTrip() {
+	if in.session == nil {
+		return
+	}
+	if shortest, _ := roundTripsOf(in.session); shortest > 0 {
+		in.roundTrip = min(in.roundTrip, shortest)
+	}
+}
+
 // publish makes p the current version.
 func (g *Group) publish(p *publication, size int) error {
 	g.mu.Lock()
@@ -170,6 +180,9 @@ func (g *Group) publish(p *publication, size int) error {
 	if p.offer.Origin == nil {
 		p.inline = p.offer.encode(p.tail)
 	} else {
+		for _, in := range members {
+			in.shortenRoundTrip()
+		}
 		p.plan = newPlan(p.offer.Version, size, g.ranks, nil)
 		p.offer.MaxPiece = p.plan.pieceSize()
 	}

@@ -185,6 +185,7 @@ func TestALoneMemberFillsASlowLongPath(t *testing.T) {
 
 // The slowest call of a single run takes 0.9 to 2.1 s, so the median counts.
 func TestABroadcastOverASlowLinkLetsTheOwnersCallsPass(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	var slowest [5]time.Duration
 	for run := range slowest {
 		inWorld(t, 4, func(t *testing.T, w *world) {
@@ -273,7 +274,29 @@ func TestMembersThatJoinTogetherPassTheVersionOn(t *testing.T) {
 		}
 		require.NoError(t, g.Wait(w.within(time.Minute), nodes))
 		require.Equal(t, bytes.Repeat([]byte{1}, nodes), w.fills(g))
-		require.Less(t, float64(w.sentByOwner(nodes)), 2.5*size, "the first two fetch from the owner")
+		readers := 0
+		for node := 1; node < nodes; node++ {
+			if w.sentByOwner(node+1)-w.sentByOwner(node) > size/2 {
+				readers++
+			}
+		}
+		require.LessOrEqual(t, readers, 2, "the first two fetch from the owner")
+	})
+}
+
+// Each of the late members reaches those that were added before it, but none of the first four.
+func TestLateMembersDoNotWaitForSourcesBehindAFirewall(t *testing.T) {
+	inWorld(t, 9, func(t *testing.T, w *world) {
+		w.limit(9, 12*rate)
+		for pair := range 16 {
+			w.Separate(1+pair/4, 5+pair%4)
+		}
+		g := w.live(1, 2, 3, 4)
+		require.NoError(t, w.broadcast(g, 1, 1<<20))
+		for node := 5; node <= 8; node++ {
+			must(g.Add(w.Address(node, 0)))
+		}
+		require.NoError(t, g.Wait(w.within(2500*time.Millisecond), 8))
 	})
 }
 
@@ -345,5 +368,17 @@ func TestOffersDoNotOutweighASmallVersion(t *testing.T) {
 		before := w.sentByOwner(nodes)
 		require.NoError(t, w.broadcast(g, 1, size))
 		require.Less(t, float64(w.sentByOwner(nodes)-before), 2.0*size)
+	})
+}
+
+func TestBroadcastLeavesRoomForAClient(t *testing.T) {
+	inLimitedWorld(t, 9, 200*time.Microsecond, 6, func(t *testing.T, w *world) {
+		g := w.live(1, 2, 3, 4, 5, 6, 7)
+		require.NoError(t, w.broadcast(g, 1, 1<<20))
+		require.Len(t, w.versions, 7)
+		for member := 1; member <= 7; member++ {
+			_, err := w.Node(8).Connect(w.within(time.Second), w.Node(member).Address())
+			require.NoError(t, err, "member %d", member)
+		}
 	})
 }

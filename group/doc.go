@@ -24,7 +24,9 @@
 //     broadcast arrives.
 //   - If a store has no space for a new version for a second, the member does not get that version. A member that is still starting is then
 //     restarted. A live one keeps its old version, and is offered the current one again at least every 11 s.
-//   - Up to 16 members exchange the pieces of a broadcast, and connect to each other for that. Larger groups form a tree of such teams.
+//   - Up to 16 members exchange the pieces of a broadcast, and connect to each other for that. Larger groups form a tree of such teams,
+//     and each site has its own. Their sessions stay open, and count toward MaxPeers. A node whose team would use that up gets
+//     its data through a slower tree instead, which takes five sessions, the owner's included.
 //   - A slow member can skip versions. A new broadcast normally aborts the transfer of the previous one. But a member that has recently
 //     missed a version finishes its transfer first, and then fetches the newest.
 //   - Over RDMA, the memory of a replaced version stays in use for up to 750 ms, so that reads in progress can finish.

@@ -60,8 +60,8 @@ func (s *supply) connect() {
 		s.err = err
 	} else if err == nil {
 		s.rdma, s.rails = usesRDMA(session), len(session.Rails())
+		_, s.roundTrip = roundTripsOf(session)
 		for _, status := range session.Rails() {
-			s.roundTrip = max(s.roundTrip, status.RoundTrip)
 			s.reached.CompareAndSwap(false, status.State == rail.Up || status.State == rail.Probation)
 		}
 	}
@@ -140,6 +140,16 @@ func (r *replica) steer(stopped bool) int {
 	}
 	r.stopped, r.active = stopped, time.Now()
 	return r.have
+}
+
+// roundTripsOf returns the range of the rails' round trips, without queues. Both are 0 in a new session.
+func roundTripsOf(session *endpoint.Endpoint) (shortest, longest time.Duration) {
+	for _, status := range session.Rails() {
+		if status.RoundTrip > 0 {
+			shortest, longest = min(cmp.Or(shortest, status.RoundTrip), status.RoundTrip), max(longest, status.RoundTrip)
+		}
+	}
+	return shortest, longest
 }
 
 // usesRDMA reports whether a session, which may be nil, has a rail that breaks if memory is released while the peer reads it.

@@ -225,7 +225,7 @@ func (g *Group) add(address string, predecessor *rank) *rank {
 		i, g.ranks = len(g.ranks), append(g.ranks, nil)
 	}
 	ctx, cancel := context.WithCancel(g.ctx)
-	r := &rank{Member: Member{Rank: i, Address: address}, cancel: cancel}
+	r := &rank{Rank: i, Address: address, cancel: cancel}
 	g.ranks[i] = r
 	g.setState(r, Starting, nil)
 	g.work.Go(func() { g.supervise(ctx, r) })

@@ -223,6 +223,7 @@ func TestAMemberBecomesLiveAmongVersionsThatItCannotKeepUpWith(t *testing.T) {
 }
 
 func TestIsolatedMembersFetchFromTheOwnerUntilTheyMeetAgain(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	inWorld(t, 5, func(t *testing.T, w *world) {
 		size := 2 << 20
 		w.limit(5, 10*rate)

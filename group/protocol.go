@@ -36,14 +36,13 @@ type request struct {
 	Have    int    `json:",omitempty"`
 	From    int    `json:",omitempty"`
 	// An offer's line is followed by MessageSize bytes of the encoded message, and by the data if it has no Origin. Sizes are those of the
-	// data's parts, and MaxPiece is that of its pieces. v0.12.0 ignores Role, and fetches everything from Origin.
+	// data's parts, and MaxPiece is that of its pieces.
 	MessageSize int     `json:",omitempty"`
 	Sizes       []int   `json:",omitempty"`
 	Origin      rma.Ref `json:",omitempty"`
 	MaxPiece    int     `json:",omitempty"`
 	Role        role    `json:",omitzero"`
 	Joined      bool    `json:",omitempty"` // in opExplain: answer once the member has handled Joined
-	Ranks       int     `json:",omitempty"` // in opJoin, for v0.12.0
 	Reader      string  `json:",omitempty"` // in opWant: the id of a host that needs opStop before the copy is released
 }
 
@@ -53,7 +52,8 @@ type hostID struct{ Address, ID, Via string }
 type reply struct {
 	Have   int     `json:",omitempty"` // for opPoll, the bytes that have arrived; for opWant, where those end that can be read from Ref
 	Ref    rma.Ref `json:",omitempty"`
-	Relays bool    `json:",omitempty"` // for opJoin: the host takes a Role
+	Relays bool    `json:",omitempty"` // for opJoin, and always set: an owner of v0.13.0 gives a host no Role without it
+	Peers  int     `json:",omitempty"` // for opJoin: the MaxPeers of the host's node, if that is set
 	Panic  string  `json:",omitempty"`
 	Error  string  `json:",omitempty"`
 	Code   string  `json:",omitempty"` // the key of Error's sentinel

@@ -12,9 +12,9 @@ import (
 // Nodes of other releases read these.
 func TestTheFormatOfRequestsAndReplies(t *testing.T) {
 	r := request{Op: opOffer, Group: "g", Rank: 1, Version: 2, Have: 3, From: 8, MessageSize: 4,
-		Sizes: []int{5}, MaxPiece: 6, Ranks: 7, Reader: "r", Role: role{Team: []hostID{{"a:1", "h", "a:1,b:1"}}, Place: 9}}
+		Sizes: []int{5}, MaxPiece: 6, Reader: "r", Role: role{Team: []hostID{{"a:1", "h", "a:1,b:1"}}, Place: 9}}
 	require.Equal(t, `{"Op":"offer","Group":"g","Rank":1,"Version":2,"Have":3,"From":8,"MessageSize":4,"Sizes":[5],"MaxPiece":6,`+
-		`"Role":{"Team":[{"Address":"a:1","ID":"h","Via":"a:1,b:1"}],"Place":9},"Ranks":7,"Reader":"r"}`+"\ntail",
+		`"Role":{"Team":[{"Address":"a:1","ID":"h","Via":"a:1,b:1"}],"Place":9},"Reader":"r"}`+"\ntail",
 		string(r.encode([]byte("tail"))))
 	require.Equal(t, `{"Have":1,"Relays":true,"Panic":"p","Error":"full: `+rma.ErrLimit.Error()+`","Code":"limit"}`,
 		string(reply{Have: 1, Relays: true, Panic: "p"}.encode(fmt.Errorf("full: %w", rma.ErrLimit))))

@@ -14,7 +14,6 @@ import (
 
 	"railyard/actors"
 	"railyard/endpoint"
-	"railyard/internal/protoactor"
 	"railyard/rma"
 	"railyard/supervision"
 )
@@ -79,7 +78,7 @@ type incarnation struct {
 	pid, host *actor.PID         // host is nil for a kind without a Store
 	via       string             // see hostID
 	session   *endpoint.Endpoint // nil on the owner's node
-	relays    bool               // its host can be in a team
+	maxPeers  int                // that of its node, or 0 if it is unknown or not set
 
 	// Owner of the rest: Group.mu.
 	version   uint64             // the last that it has handled
@@ -238,14 +237,14 @@ func (g *Group) spawn(ctx context.Context, r *rank) (in *incarnation, stop func(
 	}
 	in.host, in.pid = in.pid, actor.NewPID(in.pid.Address, in.pid.Id+"/"+memberName)
 	in.via = cmp.Or(strings.Join(g.node.PeerAddresses(in.host.Address), ","), in.host.Address)
-	g.mu.Lock()
-	began, join := time.Now(), request{Op: opJoin, Group: g.id, Rank: r.Rank, Ranks: len(g.ranks)}
-	g.mu.Unlock()
+	began, join := time.Now(), request{Op: opJoin, Group: g.id, Rank: r.Rank}
 	joined, err := call(ctx, g.node, in.host, join.encode(nil))
 	if err != nil {
 		return in, stop, g.explain(in, err)
 	}
-	in.relays, in.roundTrip = joined.Relays, min(time.Since(began), silentAfter) // an outage must not pass for the path's delay
+	in.maxPeers = joined.Peers
+	in.roundTrip = min(time.Since(began), silentAfter) // an outage must not pass for the path's delay
+	in.shortenRoundTrip()
 	root.Send(link, in.pid)
 	return in, stop, nil
 }
@@ -284,7 +283,7 @@ func classOf(err error) supervision.Class {
 // retire applies the policy to a failure, unless ctx has ended, and fails the broadcast that waits for the member.
 func (g *Group) retire(ctx context.Context, in *incarnation, record *supervision.Record, err error, retry bool) supervision.Directive {
 	r, d, state := in.rank, supervision.Directive{Action: supervision.Stop}, Failed
-	if g.nodeIsEnding() { // that is no failure of the member, which is Removed when the node has ended
+	if g.node.Ending() { // that is no failure of the member, which is Removed when the node has ended
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		g.current.settle(r.running, rma.Unknown(err))
@@ -322,9 +321,4 @@ func (g *Group) retire(ctx context.Context, in *incarnation, record *supervision
 		g.end(fmt.Errorf("%w by its policy: %s: %s", ErrStopped, f.Rail, err.Error()))
 	}
 	return d
-}
-
-// nodeIsEnding reports whether the node's Shutdown has begun to end its spawned actors and its sessions.
-func (g *Group) nodeIsEnding() bool {
-	return g.node.ActorSystem().Extensions.Get(protoactor.NodeExtension).(interface{ Ending() bool }).Ending()
 }

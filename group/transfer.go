@@ -22,6 +22,8 @@ const (
 	peerWindows = 16
 	// A node that has no working rail to any of its sources after unconnectedAfter tries the origin, since a firewall may separate them.
 	unconnectedAfter = 10 * time.Millisecond
+	// connectTrips are the round trips until the first piece from a source that is not connected yet.
+	connectTrips = 7
 )
 
 // transfer fetches the missing pieces of a replica. It replaces the sources that are late: those which still have pieces to deliver when
@@ -75,6 +77,10 @@ func (t *transfer) run(ctx context.Context) {
 		}
 	}
 	t.assign()
+	var connected <-chan time.Time
+	if role := t.offer.Role; len(role.Team) == 0 { // a whole team needs longer to connect
+		connected = time.Tick(silentAfter + connectTrips*role.RoundTrip)
+	}
 	for timer := time.NewTimer(unconnectedAfter); len(t.orders) > 0; {
 		select {
 		case <-ctx.Done():
@@ -83,6 +89,8 @@ func (t *transfer) run(ctx context.Context) {
 			if t.settle(r) {
 				timer.Reset(t.extend(r))
 			}
+		case <-connected:
+			t.replaceUnreached()
 		case <-timer.C:
 			if !t.blameless() { // or else the origin's next piece sets the timer
 				t.replaceLate()
@@ -159,6 +167,7 @@ func (t *transfer) settle(r result) (arrived bool) {
 	switch {
 	case r.err == nil:
 		delete(t.orders, r.piece)
+		r.via.reached.Store(true)
 		r.from.left--
 		r.via.adapt(r.took)
 		t.request(r.via)
@@ -200,9 +209,9 @@ func (t *transfer) extend(r result) time.Duration {
 func (t *transfer) pace() time.Duration { return t.latest / time.Duration(t.received) }
 
 // patience returns how far the sources may fall behind: by a part of the time so far, or by two pieces each, and by two gaps. Sources that
-// have delivered nothing may still be connecting: they get six round trips more, or after a probe as long as the origin needs to serve all.
+// have delivered nothing may still be connecting: they get connectTrips more, or after a probe as long as the origin needs to serve all.
 func (t *transfer) patience() time.Duration {
-	sources := max(len(t.offer.Role.Team), len(t.offer.Role.Above))
+	sources := t.offer.Role.sources()
 	slack := 2 * t.gap
 	switch {
 	case !t.finished:
@@ -211,13 +220,24 @@ func (t *transfer) patience() time.Duration {
 		return min(time.Duration(sources*len(t.orders))*t.took, abandonAfter+slack)
 	case !t.relayed: // the pace is that of one source
 		sources = 1
-		slack += 6 * min(t.offer.Role.RoundTrip, t.supply(hostID{}).roundTrip) // each may include a wait
+		slack += connectTrips * min(t.offer.Role.RoundTrip, t.supply(hostID{}).roundTrip) // each may include a wait
 	}
 	return (max(t.latest/16, time.Duration(2*sources)*t.pace()) + slack) << min(t.timeouts, 8)
 }
 
 // blameless reports whether this node still waits for the origin, as its peers then may.
 func (t *transfer) blameless() bool { return t.supply(hostID{}).left > 0 }
+
+// replaceUnreached follows the time that sources have had to connect. If one member is connected, a firewall may keep the others away.
+func (t *transfer) replaceUnreached() {
+	reached := func(host hostID) bool { return t.supply(host).reached.Load() }
+	if slices.ContainsFunc(t.offer.Role.Above, reached) {
+		for _, host := range t.offer.Role.Above {
+			t.late[host] = t.late[host] || t.supply(host).left > 0 && !reached(host)
+		}
+		t.assign()
+	}
+}
 
 // replaceLate follows a deadline. If no source has finished, it first tries one piece from the origin, to see whether that works.
 func (t *transfer) replaceLate() {

@@ -8,6 +8,8 @@ var (
 	clusterLeft    = describe("railyard_cluster_left", "Whether this node has left its cluster, and so needs no quorum.")
 	clusterLosses  = describe("railyard_cluster_quorum_losses_total", "Times that this node has lost its quorum.")
 	clusterRemoved = describe("railyard_cluster_removals_total", "Members that this node has removed as failed or left.", "reason")
+	clusterSpare   = describe("railyard_cluster_spare_failures", "How many more members may fail before the rest lose their quorum.")
+	clusterVoter   = describe("railyard_cluster_voter_up", "Whether a voter of the cluster answers this node.", "member")
 
 	grainsRunning    = describe("railyard_grains", "Grains that run on this member.", "kind")
 	grainActivations = describe("railyard_grain_activations_total", "Grains that have started on this member.", "kind")
@@ -18,7 +20,8 @@ var (
 		"kind", "outcome")
 )
 
-func (s scrape) cluster(c *snapshot.Cluster) {
+func (s scrape) cluster(n *snapshot.Node) {
+	c := &n.Cluster
 	if c.Quorum == 0 {
 		return
 	}
@@ -28,6 +31,17 @@ func (s scrape) cluster(c *snapshot.Cluster) {
 	s.counter(clusterLosses, c.QuorumLosses)
 	s.counter(clusterRemoved, c.Failed, "failed")
 	s.counter(clusterRemoved, c.Left, "left")
+	s.gauge(clusterSpare, float64(c.Spare))
+	up := make(map[string]bool) // two addresses may have the same label
+	for _, voter := range n.Voters {
+		up[label(voter)] = true
+	}
+	for _, voter := range n.MissingVoters {
+		up[label(voter)] = false
+	}
+	for voter, answers := range up {
+		s.flag(clusterVoter, answers, voter)
+	}
 }
 
 func (s scrape) grains(kinds []snapshot.GrainKind) {

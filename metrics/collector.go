@@ -65,9 +65,9 @@ var described = []*prometheus.Desc{buildInfo, startTime, messages, copies, total
 	backlogged, backlogAge, backlogMessages, backlogRate, backlogSender, restarts, shed, lost,
 	callTime, peerCalls, peerUnanswered, peerCallsOpen, peerCallTime, peerCallSlowest, peerInfo,
 	rdmaRegistrations, rdmaPinned, rdmaFailures, rdmaPayload, rdmaCopied, rdmaKeysRefused,
-	certificateExpiry, certificateStatus, certificateReload,
-	clusterMembers, clusterQuorum, clusterLeft, clusterLosses, clusterRemoved, grainsRunning, grainActivations, grainFailures,
-	callOutcomes,
+	certificateExpiry, certificateStatus, certificateReload, topicsRunning, topicSubscribers, topicLag, topicGaps,
+	clusterMembers, clusterQuorum, clusterLeft, clusterLosses, clusterRemoved, clusterSpare, clusterVoter,
+	grainsRunning, grainActivations, grainFailures, storeUsable, storeFailing, callOutcomes,
 	endpoints, rails, window, windowUsed, windowFull, open, independent, peerUp, nicDrained,
 	railUp, railBytes, railInFlight, railTrip, railRate, railWeight, railLoss, railDegraded, railLost}
 
@@ -143,8 +143,10 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	s.times(callTime, n.Calls.Times)
 	s.rdma(n.RDMA)
 	s.tls(n.TLS)
-	s.cluster(&n.Cluster)
+	s.cluster(&n)
 	s.grains(n.Grains)
+	s.topics(&n)
+	s.store(n.Store)
 	s.outcomes(n.Outcomes)
 	s.gauge(endpoints, float64(len(n.Endpoints)))
 	s.peers(&n)

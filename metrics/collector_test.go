@@ -35,11 +35,14 @@ func sample() snapshot.Node {
 	n.Endpoints[0].Calls.Times = times
 	n.TLS.Certificates = []snapshot.Certificate{{Use: "node", NotAfter: time.Unix(1e9, 0), Status: snapshot.CertificateValid}}
 	n.RDMA.Copied.NoWindow, n.RDMA.KeysRefused.Unsupported = 4096, 3
-	n.Cluster = snapshot.Cluster{Members: 4, Quorum: 3, HasQuorum: true, Failed: 5, Left: 6, QuorumLosses: 7}
+	n.Cluster = snapshot.Cluster{Members: 4, Quorum: 3, HasQuorum: true, Failed: 5, Left: 6, QuorumLosses: 7, Spare: 2}
+	n.Voters, n.MissingVoters = []string{"a:1", "b:1"}, []string{"b:1"}
 	n.Grains = []snapshot.GrainKind{ // both have the same label
 		{Kind: "<b>\"\n\x1b\xff", Running: 1, Activations: 2, FailedStarts: 3},
 		{Kind: "<b>\"\n\x1b\xfe", Running: 10, Activations: 20, FailedStarts: 30},
 	}
+	n.Topics = snapshot.Topics{Running: 2, Subscribers: 30, Lag: 400, Gaps: 5}
+	n.Store = snapshot.Store{InUse: true, Failing: 3}
 	n.Outcomes = []snapshot.Outcomes{{Kind: "\xff", Errors: 2, Unknown: 1}, {Kind: "\xfe", Errors: 20}}
 	n.NICs = []snapshot.NIC{{Name: "eth0", Address: "v4"}, {Name: "eth0", Address: "v6"}}
 	return n
@@ -61,10 +64,17 @@ func TestANodeAsMetrics(t *testing.T) {
 	assert.InDelta(t, 5, get("railyard_cluster_removals_total", "failed"), 0)
 	assert.InDelta(t, 6, get("railyard_cluster_removals_total", "left"), 0)
 	assert.InDelta(t, 7, get("railyard_cluster_quorum_losses_total", ""), 0)
+	assert.InDelta(t, 2, get("railyard_cluster_spare_failures", ""), 0)
+	assert.InDelta(t, 1, get("railyard_cluster_voter_up", "a:1"), 0)
+	assert.Zero(t, get("railyard_cluster_voter_up", "b:1"))
 	const kind = "<b>\"\n\x1b?"
 	assert.InDelta(t, 11, get("railyard_grains", kind), 0)
 	assert.InDelta(t, 22, get("railyard_grain_activations_total", kind), 0)
 	assert.InDelta(t, 33, get("railyard_grain_failed_starts_total", kind), 0)
+	assert.InDelta(t, 2, get("railyard_topics", ""), 0)
+	assert.InDelta(t, 30, get("railyard_topic_subscribers", ""), 0)
+	assert.InDelta(t, 400, get("railyard_topic_lag_messages", ""), 0)
+	assert.InDelta(t, 5, get("railyard_topic_gaps_total", ""), 0)
 	assert.InDelta(t, 22, get("railyard_call_outcomes_total", "error"), 0)
 	assert.InDelta(t, 1, get("railyard_call_outcomes_total", "unknown"), 0)
 	assert.InDelta(t, 5, get("railyard_message_copy_bytes_total", ""), 0)

@@ -45,12 +45,6 @@ func TestEachHealthSettingHasItsEffect(t *testing.T) {
 		"IdleBeat": {HealthConfig{IdleBeat: 4 * time.Second}, func(l *healthSim) int { return l.beatsIn(time.Minute) }, 60, 15},
 		"ProcessBeat": {HealthConfig{ProcessBeat: 5 * time.Second},
 			func(l *healthSim) int { l.health.keepalive = true; return l.beatsIn(time.Minute) }, 4, 12},
-		"Linger has no effect": {HealthConfig{Linger: time.Hour}, func(l *healthSim) int {
-			l.busy = true
-			l.check()
-			l.busy = false
-			return l.beatsIn(10 * time.Second)
-		}, 10, 10},
 		"Floor": {HealthConfig{Floor: 700 * ms}, (*healthSim).untilSuspect, 120, 700},
 		"Ceiling": {HealthConfig{Ceiling: 3 * time.Second},
 			func(l *healthSim) int { l.measured = time.Second; return l.untilSuspect() }, 2000, 3000},

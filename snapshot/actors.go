@@ -98,9 +98,9 @@ type Overload struct {
 // Problem is something that needs an operator's attention now.
 type Problem struct {
 	// Kind is "peer", "rail", "certificate", "loss", "backlog", "memory", "overload", "shed", "restart", "call", "cluster",
-	// "member" or "drain". Later releases may add values.
+	// "member", "drain", "store", "failing" or "unanswered". Later releases may add values.
 	Kind string `json:"kind"`
-	// Critical means that a peer is cut off or messages are being lost, and not only that something is slow or at risk.
+	// Critical means that a peer or the store is cut off or messages are being lost, and not only that something is slow or at risk.
 	Critical bool `json:"critical"`
 	// Text is a sentence for people. Its wording may change.
 	Text string `json:"text"`

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"path"
 	"reflect"
 	"runtime"
@@ -36,7 +37,7 @@ func buildOf(info *debug.BuildInfo, ok bool) Build {
 		return b
 	}
 	version := ""
-	if info.Main.Path == modulePath {
+	if strings.HasPrefix(info.Main.Path+"/", modulePath+"/") { // a nested module, such as the replicator's, is in the same checkout
 		version = versionOf(&info.Main)
 		for _, s := range info.Settings {
 			switch s.Key {
@@ -51,11 +52,11 @@ func buildOf(info *debug.BuildInfo, ok bool) Build {
 	}
 	for _, m := range info.Deps {
 		if m.Path == modulePath {
-			version = versionOf(m)
+			version = cmp.Or(versionOf(m), version)
 		}
 	}
 	switch {
-	case version != "" && version != "(devel)":
+	case version != "":
 		b.Version = version
 	case b.Revision != "":
 		b.Version = b.Revision[:min(12, len(b.Revision))]
@@ -67,10 +68,10 @@ func buildOf(info *debug.BuildInfo, ok bool) Build {
 	return b
 }
 
-// versionOf follows a replace directive, beside which the required version is only a placeholder.
+// versionOf follows a replace directive, beside which the required version is only a placeholder. A directory has no version.
 func versionOf(m *debug.Module) string {
-	if m.Replace != nil {
-		return m.Replace.Version
+	if m = cmp.Or(m.Replace, m); m.Version == "(devel)" {
+		return ""
 	}
 	return m.Version
 }

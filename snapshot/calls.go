@@ -7,10 +7,11 @@ type Calls struct {
 	// Times has the latency of every call that has ended, and Parts divides its sum.
 	Times Times     `json:"times"`
 	Parts CallParts `json:"parts"`
-	// Unanswered counts the calls that ended without an answer from the other node: they timed out, were canceled, or lost their session.
+	// Unanswered counts the calls that ended without an actor's answer: they timed out, were canceled or refused, found no actor, or lost
+	// their session.
 	Unanswered uint64 `json:"unanswered"`
-	// AnsweredFutures counts the futures that the other node has answered, except for the cluster's gossip. It is set only
-	// in the node's total.
+	// AnsweredFutures counts the futures that an actor of another node has answered, except for the cluster's gossip. It is
+	// set only in the node's total.
 	AnsweredFutures uint64 `json:"answered_futures,omitempty"`
 	// Open is the number of calls that are waiting.
 	Open int `json:"open"`
@@ -60,4 +61,14 @@ type Outcomes struct {
 	Unknown uint64 `json:"unknown"`
 	// Canceled counts the calls whose callers no longer wanted an answer, as in group.AskQuorum. They are no failures, and may have run.
 	Canceled uint64 `json:"canceled"`
+}
+
+// FailedCalls describes the latest series of calls that did not run or have an unknown outcome. A series ends after ten seconds without
+// such a call, and is then zero. A future to another node counts if it fails before its timeout. A call to a PID does not if it has not
+// run because its peer was shutting down.
+type FailedCalls struct {
+	Count uint64 `json:"count"`
+	// Since is the time of the first, and Error the text of the latest.
+	Since time.Time `json:"since"`
+	Error string    `json:"error"`
 }

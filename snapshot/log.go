@@ -9,7 +9,6 @@ import (
 	"railyard/internal/base/cause"
 	"railyard/rail"
 	"railyard/supervision"
-	"railyard/wire"
 )
 
 // Event is an entry of a node's event log.
@@ -32,33 +31,6 @@ type Event struct {
 	StallMs    float64   `json:"stall_ms,omitempty"`
 }
 
-// Failover is one rail failure, from detection to recovery. If all rails to a peer fall silent and return, none has failed, and the
-// outage has one entry, for the rail that answers first.
-type Failover struct {
-	At         time.Time `json:"at"`
-	Peer       string    `json:"peer"`
-	Rail       uint32    `json:"rail"`
-	Local      string    `json:"local"`
-	Remote     string    `json:"remote"`
-	Generation uint64    `json:"generation"`
-	Cause      string    `json:"cause"`
-	InFlight   uint64    `json:"in_flight_bytes"`
-	// GapMs is how long it took to retire the connection, or nil until then. Rerouted counts the retransmitted bytes.
-	GapMs    *float64 `json:"gap_ms"`
-	Rerouted uint64   `json:"rerouted_bytes"`
-	// OutageMs is how long the rail was down, or nil while it still is.
-	OutageMs *float64 `json:"outage_ms"`
-	// Ended reports that tracking stopped before the rail recovered, usually because the session ended.
-	Ended bool `json:"ended,omitempty"`
-	// StallMs is the part of GapMs for which traffic waited. It is nil while that is.
-	StallMs *float64 `json:"stall_ms,omitempty"`
-}
-
-const allSilent = "no answer on any rail"
-
-// over says that nothing more will come of it.
-func (f *Failover) over() bool { return f.Ended || f.GapMs != nil && f.OutageMs != nil }
-
 // How much a Log keeps, and shows at a time.
 const (
 	keptEvents    = 1000
@@ -74,13 +46,9 @@ type Log struct {
 	mu        sync.Mutex
 	sequence  uint64
 	events    []Event
-	failovers []*Failover
-	open      map[railName]*Failover
-}
-
-type railName struct {
-	peer string
-	rail wire.RailID
+	failovers []*failure
+	// open has the failures that wait for an event. silences has each rail's latest timeout, until the rail goes down.
+	open, silences map[railName]*failure
 }
 
 func milliseconds(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
@@ -113,100 +81,8 @@ func (l *Log) Take(e rail.Event) {
 	l.follow(e, entry)
 }
 
-// follow sees failovers through.
-func (l *Log) follow(e rail.Event, entry Event) {
-	if e.Missed > 0 { // among what was missed may be the end of any of them
-		l.endAll("")
-	}
-	name := railName{e.Peer, e.Rail}
-	f := l.open[name]
-	switch e.Kind {
-	case rail.RailDown:
-		if f != nil {
-			f.Ended = true
-		}
-		l.begin(name, entry)
-	case rail.RailRetired:
-		if f != nil && f.Generation == entry.Generation {
-			f.GapMs, f.Rerouted = &entry.GapMs, entry.Rerouted
-			f.StallMs = &entry.StallMs
-			l.settle(name, f)
-		}
-	case rail.RailTrusted:
-		if e.Stall > 0 {
-			l.keep(&Failover{At: e.At.Add(-e.Stall), Peer: e.Peer, Rail: entry.Rail, Local: e.Local, Remote: e.Remote,
-				Generation: entry.Generation, Cause: allSilent, GapMs: &entry.StallMs, OutageMs: &entry.StallMs, StallMs: &entry.StallMs})
-		}
-	case rail.RailRejoined:
-		if f != nil {
-			f.OutageMs = &entry.OutageMs
-			l.settle(name, f)
-		}
-	case rail.RailEnded, rail.RailGaveUp:
-		if f != nil {
-			f.Ended = true
-			delete(l.open, name)
-		}
-	case rail.EndpointDown:
-		l.endAll(e.Peer)
-	default: // no part of a failover
-	}
-}
-
-func (l *Log) begin(name railName, e Event) {
-	f := &Failover{At: e.At, Peer: e.Peer, Rail: e.Rail, Local: e.Local, Remote: e.Remote, Generation: e.Generation,
-		Cause: e.Cause, InFlight: e.InFlight}
-	if l.open == nil {
-		l.open = make(map[railName]*Failover)
-	}
-	l.open[name] = f
-	if r := l.retired(e); r != nil {
-		f.GapMs, f.Rerouted = &r.GapMs, r.Rerouted
-		f.StallMs = &r.StallMs
-	}
-	l.keep(f)
-}
-
-func (l *Log) keep(f *Failover) {
-	if len(l.failovers) == keptFailovers {
-		for _, old := range l.failovers[:keptFailovers/4] { // one that began after its peer's EndpointDown is never closed
-			if name := (railName{old.Peer, wire.RailID(old.Rail)}); l.open[name] == old {
-				delete(l.open, name)
-			}
-		}
-		l.failovers = l.failovers[:copy(l.failovers, l.failovers[keptFailovers/4:])]
-	}
-	l.failovers = append(l.failovers, f)
-}
-
-// retired gives the event that other rails carry what a lost generation had; nil: it is still to come. Endpoint and rail tell of their
-// halves by themselves, and either may be first.
-func (l *Log) retired(lost Event) *Event {
-	for _, e := range slices.Backward(l.events) {
-		if e.Kind == rail.RailRetired.String() && e.Peer == lost.Peer && e.Rail == lost.Rail && e.Generation == lost.Generation {
-			return &e
-		}
-	}
-	return nil
-}
-
-func (l *Log) settle(name railName, f *Failover) {
-	if f.over() {
-		delete(l.open, name)
-	}
-}
-
-// endAll gives up what is open with a peer; "": with all of them.
-func (l *Log) endAll(peer string) {
-	for name, f := range l.open {
-		if peer == "" || name.peer == peer {
-			f.Ended = true
-			delete(l.open, name)
-		}
-	}
-}
-
-// Fill puts the newest events and failovers into a snapshot, and an open one for each of its peers whose rails are all silent.
+// Fill puts the newest events and failovers into a snapshot. If that shows a peer without a working rail, each of its silent rails gets
+// a failover.
 func (l *Log) Fill(n *Node) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -214,20 +90,13 @@ func (l *Log) Fill(n *Node) {
 	if n.Events == nil {
 		n.Events = []Event{}
 	}
+	for i := range n.Endpoints {
+		l.listIfCutOff(&n.Endpoints[i])
+	}
 	n.Failovers = make([]Failover, 0, ShownFailovers)
 	for _, f := range l.failovers[max(0, len(l.failovers)-ShownFailovers):] {
-		n.Failovers = append(n.Failovers, *f)
+		n.Failovers = append(n.Failovers, f.Failover)
 	}
-	for i := range n.Endpoints {
-		e := &n.Endpoints[i]
-		suspect := slices.IndexFunc(e.Rails, func(r Rail) bool { return r.State == rail.Suspect })
-		if suspect >= 0 && !slices.ContainsFunc(e.Rails, func(r Rail) bool { return r.Working() }) {
-			r := &e.Rails[suspect]
-			n.Failovers = append(n.Failovers, Failover{At: n.At.Add(-time.Duration(r.Since) * time.Millisecond), Peer: e.Peer, Rail: r.ID,
-				Local: r.Local, Remote: r.Remote, Generation: r.Generation, Cause: allSilent, InFlight: r.InFlight})
-		}
-	}
-	n.Failovers = n.Failovers[max(0, len(n.Failovers)-ShownFailovers):]
 }
 
 // Follow takes events until the channel is closed.

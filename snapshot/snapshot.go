@@ -22,6 +22,8 @@ type Node struct {
 	NICs []NIC `json:"nics,omitempty"`
 	// LostPeers are the addresses of peers that vanished without a goodbye in the last hour, and have not come back.
 	LostPeers []string `json:"lost_peers,omitempty"`
+	// PastNames has, by address, the names of the latest 512 named peers whose sessions have ended, until a new session begins there.
+	PastNames map[string]string `json:"past_names,omitempty"`
 	// Overloaded is set while the node's goroutines have been waiting 10 ms or more for a CPU, for some seconds.
 	Overloaded bool `json:"overloaded,omitempty"`
 
@@ -41,9 +43,20 @@ type Node struct {
 	Grains  []GrainKind `json:"grains,omitempty"`
 	// FailedMembers lists those that package actors/membership has removed without a goodbye, for ten minutes or until they are replaced.
 	FailedMembers []Member `json:"failed_members,omitempty"`
+	// Voters has the addresses of the members whose majority may run grains, the longest serving first. It is empty until the cluster is
+	// founded, and while a member runs v0.13.0. MissingVoters has those that do not answer, also if they are only about to be admitted.
+	Voters        []string `json:"voters,omitempty"`
+	MissingVoters []string `json:"missing_voters,omitempty"`
+	// Topics is zero unless the node has topics or subscribers, or has had a gap.
+	Topics Topics `json:"topics,omitzero"`
+
+	// Store is that of the node's durable grains.
+	Store Store `json:"store,omitzero"`
 
 	// Outcomes counts the calls that this node has made: first those to PIDs, then those to each kind of grain.
 	Outcomes []Outcomes `json:"outcomes,omitempty"`
+	// FailedCalls is zero unless a call has failed in the last ten seconds.
+	FailedCalls FailedCalls `json:"failed_calls,omitzero"`
 
 	// Events and Failovers are the most recent ones, oldest first. [Log.Fill] sets them.
 	Events    []Event    `json:"events"`

@@ -132,23 +132,11 @@ func TestBuilds(t *testing.T) {
 	user := &debug.BuildInfo{Main: debug.Module{Path: "example.org/app", Version: "v9.0.0"},
 		Deps: []*debug.Module{{Path: modulePath, Version: "v1.2.3"}}}
 	assert.Equal(t, "v1.2.3", buildOf(user, true).Version)
+	nested := &debug.BuildInfo{Main: debug.Module{Path: modulePath + "/examples/replicator", Version: "v1.2.3"}, Settings: own.Settings,
+		Deps: []*debug.Module{{Path: modulePath, Version: "v0.0.0", Replace: &debug.Module{Path: "../..", Version: "(devel)"}}}}
+	assert.Equal(t, "v1.2.3", buildOf(nested, true).Version)
+	assert.Equal(t, "0123456789abcdef", buildOf(nested, true).Revision)
+	nested.Main.Path = modulePath + "-app"
+	assert.Equal(t, "unknown", buildOf(nested, true).Version, "the version of a user's program is not the library's")
 	assert.NotEmpty(t, ThisBuild().Go)
-}
-
-func TestAnOutageOfAllRailsIsOneFailover(t *testing.T) {
-	var log Log
-	healed := time.Now()
-	cut := Node{At: healed, Endpoints: []Endpoint{
-		{Peer: "a", Rails: []Rail{{State: rail.Suspect}, {State: rail.Up}}}, {Peer: "b", Rails: []Rail{{State: rail.Suspect}, {State: rail.Suspect}}},
-	}}
-	log.Fill(&cut)
-	assert.Equal(t, []Failover{{At: healed, Peer: "b", Cause: allSilent}}, cut.Failovers)
-
-	log.Take(rail.Event{Kind: rail.RailTrusted, At: healed, Peer: "b", Rail: 1, Stall: 3 * time.Second})
-	log.Take(rail.Event{Kind: rail.RailTrusted, At: healed, Peer: "b", Rail: 0})
-	var n Node
-	log.Fill(&n)
-	require.Len(t, n.Failovers, 1)
-	assert.Equal(t, healed.Add(-3*time.Second), n.Failovers[0].At)
-	assert.Equal(t, new(3000.0), n.Failovers[0].OutageMs)
 }

@@ -86,6 +86,8 @@ const (
 const (
 	// MarkType is the type of a system message to an actor that carries a CreditMark. The actor's node answers with ControlReport.
 	MarkType = "railyard.Mark"
+	// StopType is the type of protoactor's Stop.
+	StopType = "actor.Stop"
 	// VoidTarget is the target of a system message that stands in for one which was given up, so that a channel's numbers have no gap.
 	VoidTarget = ReservedPrefix + "void"
 	// OverloadedTarget is the Target of the DeadLetterResponse that refuses a future. A future takes that for a dead letter.

@@ -47,13 +47,21 @@ func (n *Node) kill() (err error) {
 		n.host.crash()
 		return nil
 	}
+	var frozen []*actor.ActorProcess
 	for id, p := range protoactor.Actors(n.System) {
-		if !runsNetwork(id) && !freeze(p) {
+		switch {
+		case runsNetwork(id):
+		case freeze(p):
+			frozen = append(frozen, p)
+		default:
 			err = errors.Join(err, fmt.Errorf("actorstest: cannot kill actor %q: its mailbox has no actor.MessageInvoker field", id))
 		}
 	}
 	n.host.crash()
 	nodeapi.Of(n.System).KeepMemory()
+	for _, p := range frozen { // after the crash, so that no peer hears of it
+		local.AbandonTurns(p)
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	_ = n.Shutdown(ctx) // it reports that work was cut short, which is the point

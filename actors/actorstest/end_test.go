@@ -127,3 +127,39 @@ func TestStopReportsActorsThatDoNotEnd(t *testing.T) {
 		require.ErrorIs(t, c.Stop(0), context.DeadlineExceeded)
 	})
 }
+
+func TestKillEndsAwaits(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		var open, continued atomic.Int64
+		await := func(c actor.Context) {
+			open.Add(1)
+			actors.Await(c, func(ctx context.Context) (any, error) {
+				<-ctx.Done()
+				return open.Add(-1), nil
+			}, func(any, error) { continued.Add(1) })
+		}
+		c, killed := actorstest.New(t, 2), make(chan struct{})
+		_, err := c.Node(0).System.Root.SpawnNamed(actor.PropsFromFunc(func(c actor.Context) {
+			switch c.Message().(type) {
+			case *actor.Started:
+				await(c)
+			case []byte:
+				await(c)
+				<-killed
+				await(c)
+			}
+		}), "worker")
+		require.NoError(t, err)
+		c.Node(1).System.Root.Send(c.Node(0).PID("worker"), []byte("work"))
+		time.Sleep(time.Second)
+		require.EqualValues(t, 2, open.Load())
+
+		c.Kill(0)
+		synctest.Wait()
+		require.Zero(t, open.Load())
+		close(killed)
+		synctest.Wait()
+		require.Zero(t, open.Load(), "an Await that a running handler begins after Kill")
+		require.Zero(t, continued.Load())
+	})
+}

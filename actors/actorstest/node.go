@@ -21,8 +21,10 @@ type Node struct {
 	// Index is the node's number in the cluster.
 	Index int
 
-	host  *host
-	ended atomic.Bool // by Stop or Kill
+	host    *host
+	lineage lineage // of the goroutines that its start has begun
+	joinErr error
+	ended   atomic.Bool // by Stop or Kill
 }
 
 // PID returns a new PID for an actor of this node. Use one for each sending system: a PID caches the process that it first resolved to.
@@ -49,23 +51,42 @@ func (c *Cluster) start(i int) *Node {
 			n.ended.Store(true)
 		}
 	}()
-	if _, err := actors.Start(n.System, cfg); err != nil {
+	var err error
+	withNewLineage(func() {
+		n.lineage = currentLineage()
+		_, err = actors.Start(n.System, cfg)
+	})
+	if err != nil {
 		c.t.Fatalf("actorstest: starting node %d: %v", i, err)
 	}
 	started = true
+	if n.joinErr != nil {
+		c.t.Fatalf("actorstest: joining node %d: %v", i, n.joinErr)
+	}
 	return n
 }
 
-// setUp returns a node's Config.Setup. It calls the application's own, which may be nil, and then those of the option Setup.
+// setUp returns a node's Config.Setup. It calls the application's own, which may be nil, then joins the cluster of grains, if there is
+// one, and then calls those of the option Setup.
 func (c *Cluster) setUp(n *Node, own func(*actors.Node) error) func(*actors.Node) error {
 	return func(node *actors.Node) error {
 		n.Node = node
 		c.mu.Lock()
-		c.nodes[n.Index] = n
+		c.starting = n
 		c.mu.Unlock()
+		defer func() {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.nodes[n.Index], c.starting = n, nil
+		}()
 		if own != nil {
 			if err := own(node); err != nil {
 				return err
+			}
+		}
+		if c.join != nil {
+			if n.joinErr = c.join(c, n); n.joinErr != nil {
+				return nil // start fails the test, whose cleanup also ends a cluster that has started
 			}
 		}
 		nodeapi.Of(n.System).DeliverEarly()

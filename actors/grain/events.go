@@ -14,10 +14,10 @@ import (
 
 // This file keeps the application's subscribers out of the goroutines of the placement actor and of the provider.
 
-// HandleFailure implements actor.SupervisorStrategy. The default strategy publishes an event, and then only sends to the failed grain.
-func (*placement) HandleFailure(system *actor.ActorSystem, supervisor actor.Supervisor, grain *actor.PID, restarts *actor.RestartStatistics,
-	reason, message any) {
-	go actor.DefaultSupervisorStrategy().HandleFailure(system, supervisor, grain, restarts, reason, message)
+// HandleFailure implements actor.SupervisorStrategy. Each strategy publishes an event, and then only sends to the failed grain.
+func (p *placement) HandleFailure(system *actor.ActorSystem, supervisor actor.Supervisor, grain *actor.PID,
+	restarts *actor.RestartStatistics, reason, message any) {
+	go p.strategyFor(grain, reason, message).HandleFailure(system, supervisor, grain, restarts, reason, message)
 }
 
 // publishStops is an actor that publishes the stops of this member's grains, in their order.

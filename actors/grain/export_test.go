@@ -2,10 +2,20 @@ package grain
 
 import "github.com/asynkron/protoactor-go/cluster"
 
-// Held counts the topics and the watches that a node has for subscriptions.
+// Held counts a node's feeds, links and deliveries, the readers in its directory, and the bytes in its logs.
 func Held(c *cluster.Cluster) int {
-	s := c.IdentityLookup.(*lookup).subscriptions
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.topics) + len(s.activations) + len(s.subscribers) + len(s.behind)
+	t := c.IdentityLookup.(*lookup).topics
+	readers := 0
+	t.directory.mu.Lock()
+	for _, entries := range t.directory.topics {
+		for _, s := range entries {
+			if !s.ended {
+				readers++
+			}
+		}
+	}
+	t.directory.mu.Unlock()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return readers + len(t.feeds) + len(t.links) + len(t.deliveries) + int(t.topicMemory.used.Load()+t.feedMemory.used.Load())
 }

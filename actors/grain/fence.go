@@ -77,7 +77,7 @@ func (p *placement) keys() (keys []string) {
 func (l *lookup) fenceOff(b budget, stopped <-chan struct{}) bool {
 	self := l.node.Address()
 	id := l.view.Load().members[self].GetId()
-	if id == "" || !l.tellFence(id, b.tell, b.grace) {
+	if id == "" || !l.tellFence(id, b.tell, b.fence()) {
 		return false
 	}
 	go func() {
@@ -89,7 +89,7 @@ func (l *lookup) fenceOff(b budget, stopped <-chan struct{}) bool {
 				over = true
 			case <-time.After(fenceEvery):
 			}
-			l.tellFence(id, fenceEvery, b.grace)
+			l.tellFence(id, fenceEvery, b.fence())
 		}
 	}()
 	return true

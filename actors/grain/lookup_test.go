@@ -16,6 +16,7 @@ import (
 	"railyard/actors/actorstest"
 	"railyard/actors/grain"
 	"railyard/internal/support/bubble"
+	"railyard/rma"
 )
 
 var lookups = map[string]func(*actors.Node) cluster.IdentityLookup{
@@ -148,5 +149,25 @@ func TestAskKeepsItsReasonIfTheDeadlineInterruptsASearch(t *testing.T) {
 		_, err := grain.Ask[[]byte](ctx, n.Node, c, "alice", "locator", []byte("where"))
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.ErrorContains(t, err, "the cluster's provider has found no member")
+	})
+}
+
+func TestAskThatWaitsForAMemberEndsWithItsNode(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		kinds := []*cluster.Kind{cluster.NewKind("idler", actor.PropsFromFunc(func(actor.Context) {}))}
+		nodes := actorstest.NewGrains(t, actorstest.Grains{Members: 1, Kinds: kinds})
+		n, ended := nodes.Node(0), make(chan error)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		go func() {
+			_, err := grain.Ask[[]byte](ctx, n.Node, n.Cluster(), "alice", "absent", []byte("where"))
+			ended <- err
+		}()
+		time.Sleep(time.Second)
+		require.NoError(t, nodes.Stop(0))
+		err := <-ended
+		require.ErrorIs(t, err, rma.ErrShutdown)
+		require.NotErrorIs(t, err, rma.ErrOutcomeUnknown)
+		require.NoError(t, ctx.Err())
 	})
 }

@@ -1,6 +1,7 @@
 package grain
 
 import (
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -8,16 +9,17 @@ import (
 	"github.com/asynkron/protoactor-go/actor"
 
 	"railyard/internal/base/cause"
+	"railyard/internal/base/peerclock"
 	"railyard/internal/protoactor"
 	"railyard/internal/protoactor/local"
 	"railyard/rma"
 )
 
-// A grain that has to move goes on until it is idle, or its limit has come. To let it get idle, a call that may add work is held for as
-// long as its caller can wait. docs/internals/cluster.md has the reasons.
+// A grain that has to move handles its backlog, and goes on until it is idle, or its limit has come. To let it get idle, a call that may
+// add work is held for as long as its caller can wait. docs/internals/cluster.md has the reasons.
 //
-// This file has a move's course. move_work.go finds out what keeps a grain busy, move_hold.go which calls wait, and move_laps.go when an
-// idle grain has seen enough of its mailbox.
+// This file has a move's course. move_backlog.go has the rules for a backlog, move_work.go finds out what keeps a grain busy, move_hold.go
+// which calls wait, and move_laps.go when an idle grain has seen enough of its mailbox.
 
 var errCutByMove = rma.Unknown(cause.Reword(local.ErrActorEnded, "the grain had to move before its Await had finished"))
 
@@ -29,13 +31,15 @@ const (
 	moveBegun                      // the grain has been told, and has not been found busy
 	moveLingering                  // the grain has been found busy, and still takes messages
 	moveStopping                   // the grain has returned the messages that were left
-	moveOverdue                    // the grain stops even if it is busy
+	moveOverdue                    // the grain stops although it may be busy
+	moveCut                        // the grain stops even if it has a backlog
 )
 
 // The marks of the wake-ups that a move posts to its own grain. Each comes back after all that was in the mailbox.
 const (
 	markDeparture = iota + 1
 	markLap
+	markBacklog
 )
 
 // move is the part of a grain that decides when the grain stops. It implements local.Mover.
@@ -50,6 +54,8 @@ type move struct {
 	work
 	// Owner of the rest: the actor's goroutine.
 	dropped bool  // a message is lost whose sender may have gone on
+	cutOff  int   // how many more messages were in the mailbox when the move stopped the grain
+	locals  int   // the local one-way messages among them so far
 	stay    *stay // nil unless the grain has reached the departure, and has not stopped
 }
 
@@ -58,10 +64,13 @@ type stay struct {
 	ready []any
 	held  []heldMessage
 	due   time.Time // the earliest until in held
-	timer *time.Timer
+	// timer wakes the grain at wakeAt.
+	timer  *time.Timer
+	wakeAt time.Time
 
-	laps   laps
-	closed bool // the application has poisoned the grain
+	laps    laps
+	backlog backlog
+	closed  bool // the application has poisoned the grain
 }
 
 // newMove marks an actor as a grain, whose callers try again elsewhere if they get a dead letter. It returns nil for a process without
@@ -86,20 +95,32 @@ func (m *move) advance(to moveState) {
 	}
 }
 
-// begin makes the grain stop once it has processed its mailbox and is idle. Call begin at most once, and call end at the limit.
+// begin makes the grain stop once it has processed its mailbox and is idle. Call it at most once.
 func (m *move) begin(limit time.Time) {
 	m.began = time.Now()
-	m.shorten(limit)
+	m.limit.Store(&limit)
 	m.advance(moveBegun)
 	m.life.Wake(local.WakeUp{Mark: markDeparture})
 }
 
-// shorten announces that end comes earlier.
-func (m *move) shorten(limit time.Time) { m.limit.Store(&limit) }
+// changeLimit replaces the limit by the result of f.
+func (m *move) changeLimit(f func(time.Time) time.Time) {
+	for {
+		if old := m.limit.Load(); m.limit.CompareAndSwap(old, new(f(*old))) {
+			return
+		}
+	}
+}
 
-// end makes the grain stop even if it is busy. It never blocks.
-func (m *move) end() {
-	m.advance(moveOverdue)
+// shorten brings the limit forward, if it is later than that. It never blocks.
+func (m *move) shorten(to time.Time) {
+	m.changeLimit(func(limit time.Time) time.Time { return slices.MinFunc([]time.Time{limit, to}, time.Time.Compare) })
+	m.Wake()
+}
+
+// cut makes the grain stop after its running handler, because its member must go. It never blocks.
+func (m *move) cut() {
+	m.advance(moveCut)
 	m.Wake()
 }
 
@@ -125,20 +146,28 @@ func (m *move) Admit(message any) any {
 	switch {
 	case wakeUp.Mark == markDeparture:
 		m.stay = new(stay)
+		m.allow(time.Since(m.began))
 	case wakeUp.Mark == markLap && m.stay != nil:
 		m.stay.laps.finish()
+	case wakeUp.Mark == markBacklog && m.stay != nil:
+		m.finishBacklog()
+	}
+	if !m.is(moveServing) {
+		m.callers.progress.Store(int64(peerclock.Now()))
 	}
 	switch {
 	case protoactor.Ending(m.life.Context()):
 		m.ReturnAll()
-		if own || m.passesStop(message) {
+		m.cutOff--
+		cutOff := m.cutOff >= 0 && isOneWay(message)
+		if own || m.passesStop(message) && (!cutOff || !m.life.Stopped()) {
 			return message
 		}
-		m.drop(message)
+		m.drop(message, cutOff)
 		return nil
-	case m.stay == nil && m.is(moveOverdue): // its time is up before it has reached the departure
+	case m.stay == nil && m.mustGo(): // it has not reached the departure
 		if !own {
-			m.drop(message)
+			m.drop(message, true)
 		}
 		return m.stop()
 	case m.stay == nil:
@@ -158,9 +187,16 @@ func (m *move) passesStop(message any) bool {
 	return m.life.Stopped() || !m.dropped || !m.callers.mayBeRemote(actor.UnwrapEnvelopeMessage(message))
 }
 
-func (m *move) drop(message any) {
-	m.dropped = m.dropped || !isCall(message) || !m.callers.termsOf(message).blocks
-	m.life.Leave(message)
+// drop reports a message that the grain does not get. cutOff means that the move has stopped the grain while it had the message.
+func (m *move) drop(message any, cutOff bool) {
+	if h, ok := message.(*local.Handout); ok { // its topic sends the rest to the next activation
+		h.End()
+		return
+	}
+	m.dropped = m.dropped || !isRequest(message) || !m.callers.termsOf(message).blocks
+	if !m.life.Leave(message) && cutOff && isOneWay(message) {
+		m.countLocal()
+	}
 }
 
 // next returns the message that a moving grain gets now, or nil.
@@ -170,12 +206,12 @@ func (m *move) next() any {
 		s.release()
 	}
 	quiet := !busy && len(s.ready) == 0
-	enough := time.Since(m.began) > lapTime.of(m.limit.Load().Sub(m.began)) || s.laps.idle >= maxLaps
 	switch {
-	case m.is(moveOverdue), s.closed && (!busy || len(s.ready) > 0):
+	case m.mustGo(), s.closed && (!busy || len(s.ready) > 0):
 		return m.stop()
-	case !busy && !s.laps.running() && (quiet && s.laps.state == afterQuietLap || enough && len(s.ready) <= 1):
+	case !s.backlog.running() && m.mayStop(busy) && !m.beginBacklog(busy):
 		return m.stop()
+	case s.backlog.running():
 	case !s.laps.running() && (!busy || len(s.ready) > 0):
 		s.laps.begin(busy)
 		m.life.Wake(local.WakeUp{Mark: markLap})
@@ -188,6 +224,15 @@ func (m *move) next() any {
 		m.setTimer()
 	}
 	return m.pop()
+}
+
+func (m *move) overdue() bool { return !time.Now().Before(*m.limit.Load()) }
+
+// mayStop reports whether the grain's time is up, or it is idle and has taken enough laps.
+func (m *move) mayStop(busy bool) bool {
+	s := m.stay
+	enough := time.Since(m.began) > lapTime.of(m.limit.Load().Sub(m.began)) || s.laps.idle >= maxLaps
+	return m.overdue() || !busy && !s.laps.running() && (len(s.ready) == 0 && s.laps.state == afterQuietLap || enough && len(s.ready) <= 1)
 }
 
 // pop returns the first ready message, or nil. After a PoisonPill the grain gets no more, but its Awaits keep their time: the grain may
@@ -208,12 +253,22 @@ func (m *move) pop() any {
 }
 
 func (m *move) stop() any {
-	m.ReturnAll()
+	if m.overdue() {
+		m.advance(moveOverdue)
+	}
+	s := m.stay
+	if s == nil || !s.closed {
+		m.cutOff = m.inMailbox()
+	}
+	m.endStay(s != nil && !s.closed)
 	return &actor.PoisonPill{}
 }
 
-// ReturnAll implements local.Mover. It ends the stay, and sends the callers that the grain has kept waiting to the next activation.
-func (m *move) ReturnAll() {
+// ReturnAll implements local.Mover.
+func (m *move) ReturnAll() { m.endStay(false) }
+
+// endStay sends the callers that the grain has kept waiting to the next activation. cutOff is as for drop.
+func (m *move) endStay(cutOff bool) {
 	s := m.stay
 	if s == nil {
 		return
@@ -224,16 +279,16 @@ func (m *move) ReturnAll() {
 		s.timer.Stop()
 	}
 	for _, message := range s.ready {
-		m.drop(message)
+		m.drop(message, cutOff)
 	}
 	for _, h := range s.held {
-		m.drop(h.message)
+		m.drop(h.message, cutOff)
 	}
 }
 
 // ExplainEnd implements local.Mover. It also fails a future of this node, which would otherwise time out.
 func (m *move) ExplainEnd(sender *actor.PID) error {
-	if !m.is(moveOverdue) {
+	if moveState(m.state.Load()) < moveOverdue {
 		return nil
 	}
 	if sender.GetAddress() == m.life.Self.Address {

@@ -2,7 +2,7 @@ package grain
 
 import (
 	"strconv"
-	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -47,6 +47,8 @@ type callers struct {
 	mayBeRemote func(message any) bool
 	// elsewhere reports whether only other nodes still have the request of a call or future of this node.
 	elsewhere func(sender *actor.PID) bool
+	// progress is when a moving grain has last taken a message, by peerclock.
+	progress atomic.Int64
 }
 
 // callTerms is what a call shows of its sender.
@@ -60,16 +62,16 @@ type heldMessage struct {
 	until   time.Time
 }
 
-// isCall reports whether a message is from a call or a future. A batch does not count, because it follows its contents, which have run.
-func isCall(message any) bool {
+// isRequest reports whether a message is from a call or a future. A batch does not count, because it follows its contents, which have run.
+func isRequest(message any) bool {
 	_, batch := actor.UnwrapEnvelopeMessage(message).(actor.MessageBatch)
-	return !batch && strings.HasPrefix(actor.UnwrapEnvelopeSender(message).GetId(), local.FuturePrefix)
+	return !batch && local.KindOf(actor.UnwrapEnvelopeSender(message).GetId()).IsRequest()
 }
 
 func (c *callers) termsOf(call any) callTerms {
 	header, _, sender := actor.UnwrapEnvelope(call)
 	terms := callTerms{timeout: c.timeout}
-	terms.blocks = strings.HasPrefix(sender.Id, local.CallPrefix) && !strings.HasSuffix(sender.Id, local.AsyncSuffix)
+	terms.blocks = local.KindOf(sender.Id) == local.Call
 	if deadline, limited := codec.Deadline(header); limited {
 		terms.timeout = time.Until(deadline)
 	} else if text := header.Get(timeoutHeader); text != "" {
@@ -83,7 +85,7 @@ func (c *callers) termsOf(call any) callTerms {
 // take queues a message, or holds it.
 func (m *move) take(message any) {
 	s := m.stay
-	if isCall(message) {
+	if isRequest(message) {
 		terms := m.callers.termsOf(message)
 		until := m.holdUntil(m.patience(message, terms))
 		if until.After(time.Now()) || m.afterCall && !m.busy() && terms.blocks { // an idle grain accepts no further job
@@ -91,7 +93,7 @@ func (m *move) take(message any) {
 			return
 		}
 	} else if s.closed {
-		m.drop(message)
+		m.drop(message, false)
 		return
 	}
 	s.ready = append(s.ready, message)
@@ -141,12 +143,17 @@ func (s *stay) release() {
 	}
 }
 
+// setTimer wakes a busy grain at its limit, or when a held call is due.
 func (m *move) setTimer() {
-	switch s := m.stay; {
-	case len(s.held) == 0:
-	case s.timer == nil:
-		s.timer = time.AfterFunc(time.Until(s.due), m.Wake)
-	default:
-		s.timer.Reset(time.Until(s.due))
+	s, at := m.stay, *m.limit.Load()
+	if len(s.held) > 0 && s.due.Before(at) {
+		at = s.due
 	}
+	switch {
+	case s.timer == nil:
+		s.timer = time.AfterFunc(time.Until(at), m.Wake)
+	case !at.Equal(s.wakeAt):
+		s.timer.Reset(time.Until(at))
+	}
+	s.wakeAt = at
 }

@@ -46,7 +46,7 @@ func (m *move) busy() bool { return m.life.HasJobs() || m.unanswered.Load() > 0 
 // NoteWork implements local.Mover. It records that a message has left the grain busy.
 func (m *move) NoteWork(message any) {
 	switch {
-	case !isCall(message):
+	case !isRequest(message):
 		m.indirect = true
 		m.life.InterceptSends(true)
 	case m.slow == nil:
@@ -78,7 +78,7 @@ func (m *move) AfterContinuation() { m.afterTurn = m.followUp.Load() }
 
 // AfterHandler implements local.Mover.
 func (m *move) AfterHandler(message any, request local.Request, open bool) {
-	if !isCall(message) {
+	if !isRequest(message) {
 		return
 	}
 	m.afterCall = m.followUp.Load()

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/actors"
+	"railyard/internal/support/testenv"
 	"railyard/rma"
 )
 
@@ -45,6 +46,7 @@ func (f *farm) eachSender(test func(name string, request requestFunc)) {
 }
 
 func TestRequestRunsOnceWhateverTheGrainDoes(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	var runs atomic.Int64
 	onFarm(t, receiving(func(c actor.Context) {
 		request, ok := c.Message().([]byte)
@@ -87,6 +89,7 @@ func TestRequestRunsOnceWhateverTheGrainDoes(t *testing.T) {
 }
 
 func TestRequestKeepsItsOptions(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	var canceled atomic.Int64
 	onFarm(t, receiving(func(c actor.Context) {
 		switch request, _ := c.Message().([]byte); string(request) {

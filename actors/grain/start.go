@@ -51,10 +51,10 @@ func (l *lookup) runStart(ctx context.Context, placement actor.Context, a *activ
 	}
 	defer func() { <-a.kind.turn }()
 	s.pid, s.err = a.spawn(detached{placement})
-	if s.err == nil {
+	if s.err == nil && !l.topics.runs(a.id.GetKind()) {
 		process, _ := system.ProcessRegistry.GetLocal(s.pid.GetId())
 		s.move = newMove(process, &l.callers)
-	} else if !errors.Is(s.err, errMoved) {
+	} else if s.err != nil && !errors.Is(s.err, errMoved) {
 		a.kind.counts.FailedStarts.Add(1)
 	}
 }

@@ -57,7 +57,7 @@ func TestProducersPanicReachesTheCallerAndIsCounted(t *testing.T) {
 		require.Positive(f.t, failed)
 		repaired.Store(true)
 		for _, request := range []string{"stop", "where"} {
-			_, err = f.ask(identity, "kind", request, time.Second)
+			_, err = f.ask(identity, "kind", request, 3*time.Second) // the member pauses for up to 2 s
 			require.NoError(f.t, err)
 		}
 		require.Equal(f.t, snapshot.GrainKind{Kind: "kind", Running: 1, Activations: 2, FailedStarts: failed}, f.Node(1).Snapshot().Grains[0])

@@ -1,7 +1,8 @@
 package grain
 
 import (
-	"slices"
+	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -10,228 +11,347 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/protobuf/proto"
 
-	"railyard/internal/protoactor"
+	"railyard/actors/internal/clusterpb"
+	"railyard/internal/base/escape"
+	"railyard/snapshot"
 )
 
-// This file wraps a topic's actor. Publishers may find its next activation before the holders do, so that keeps its first publications for
-// the subscriptions that are renewed.
+// This file has a topic's activation. It waits for no subscriber, so it cannot deadlock with one.
+
+// absenceLimit is how long a topic keeps a feed that does not poll, and runs without readers.
+const absenceLimit = time.Minute
+
+var errFeedAbsent = errors.New("a node with subscribers has been out of reach for a minute")
+
+// topicState only advances.
+type topicState int
 
 const (
-	// heldHeader marks a request to a topic whose sender tells the holders. Its value is one of the next two.
-	heldHeader = "railyard-held"
-	original   = "new"
-	renewal    = "renewed"
-
-	// A topic that starts within replayTime after a change of the members keeps its publications for that long. All topics of a member
-	// keep at most maxReplay bytes, and each message counts as replayOverhead more than its encoding.
-	replayTime     = 15 * time.Second
-	maxReplay      = 32 << 20
-	replayOverhead = 128
-	// replayBatch is the size up to which kept publications are joined.
-	replayBatch = 64 << 10
+	topicStarting topicState = iota
+	topicServing
+	topicLeft   // its actor takes nothing more, but its readers go on until the next activation takes the log
+	topicClosed // it has no log
 )
 
-// wrapTopics must precede the placement actor's start.
-func (l *lookup) wrapTopics() {
-	kind := l.cluster.GetClusterKind(cluster.TopicActorKind)
-	if protoactor.Producer(kind.Props) == nil {
-		return
-	}
-	kind.Props = kind.Props.Clone()
-	protoactor.Reproduce(kind.Props, func(produce func() actor.Actor) actor.Actor {
-		return &topic{lookup: l, inner: produce(), nodes: make(map[string]map[subscription]bool)}
-	})
+// The messages that a topic gets from its own node.
+type (
+	inherited struct{ *inheritance }
+	moveOn    struct{} // the placement actor lets it go
+	unused    struct{}
+)
+
+// reader is a feed, a grain, or a PID on a node without feeds. Owner: its topic's mu.
+type reader struct {
+	cursor
+	topic *topic
+	key   readerKey
+	gone  bool
+	feedReader
+	pushReader
 }
 
-// topic is one activation. Owner: its actor.
+// waiter is a publisher that gets its reply once the log is not full.
+type waiter struct {
+	sender *actor.PID
+	reply  any
+}
+
+// topic is one activation, and outlives its actor while it has a log. It is safe for concurrent use.
 type topic struct {
-	*lookup
-	inner actor.Actor
-	name  string
-	// nodes has the held subscriptions of PIDs on other nodes, by address. protoactor would keep those of a client that has ended.
-	nodes  map[string]map[subscription]bool
-	replay replay
+	all  *topics
+	name string
+	self *actor.PID
+	// Owner of these three: its actor. early has the requests that have come before the log.
+	early     []*actor.MessageEnvelope
+	earlySize int
+	leaving   bool
+
+	// delivering ends when the log is taken or dropped, and pushes has the goroutines that deliver.
+	delivering    context.Context
+	endDeliveries context.CancelFunc
+	pushes        sync.WaitGroup
+
+	mu sync.Mutex
+	// Owner of the rest: mu. epoch, generation and exclusions do not change after the start.
+	state             topicState
+	epoch, generation uint64
+	exclusions        uint64
+	log               topicLog[[]byte]
+	readers           map[readerKey]*reader
+	waiters           []waiter
+	replies           []waiter // unlock sends them
+	used              time.Time
+	pieces            []*topicReply // what the next activation has yet to take
+	old               oldReaders
 }
 
-// replay has a topic's first publications. It is safe for concurrent use.
-type replay struct {
-	mu sync.Mutex
-	// served has the subscriptions that have missed nothing. It is nil unless publications are kept.
-	served   map[subscription]bool
-	batches  [][]proto.Message
-	size     int64
-	lastSize int64 // of the last batch
-	missed   int   // the publications that have not fitted
+// unlock releases mu, and then answers the publishers that may go on.
+func (t *topic) unlock() {
+	replies := t.replies
+	t.replies = nil
+	if len(t.waiters) > 0 && (t.state != topicServing || t.log.credit() > 0) {
+		replies, t.waiters = append(replies, t.waiters...), nil
+	}
+	t.mu.Unlock()
+	for _, w := range replies {
+		t.all.reply(w.sender, w.reply)
+	}
 }
 
 // Receive implements actor.Actor.
 func (t *topic) Receive(c actor.Context) {
 	switch m := c.Message().(type) {
 	case *actor.Started:
-		t.begin(cluster.GetClusterIdentity(c).GetIdentity())
-	case *actor.Restarting: // it forgets its subscribers, and only its end tells their holders
-		t.endReplay()
-		c.Stop(c.Self())
-	case *actor.Stopping:
-		t.endReplay()
-	case *cluster.PubSubBatch:
-		if t.keep(m) {
-			c = delivering{c, t}
+		t.name, t.self = cluster.GetClusterIdentity(c).GetIdentity(), c.Self()
+		go func() { t.all.reply(t.self, inherited{t.all.inherit(t.name)}) }()
+	case inherited:
+		if !t.is(topicStarting) { // it is from before a restart
+			return
 		}
-	case *cluster.SubscribeRequest:
-		t.subscribe(c, subscriptionOf(t.name, m.GetSubscriber()))
-	case *cluster.UnsubscribeRequest:
-		t.unsubscribe(c, subscriptionOf(t.name, m.GetSubscriber()))
-	case *actor.Terminated:
-		t.dropNode(c, m)
-	}
-	t.inner.Receive(c)
-}
-
-func (t *topic) begin(name string) {
-	t.name = name
-	if changed := t.changed.Load(); changed != nil && time.Since(*changed) < replayTime {
-		t.replay.served = make(map[subscription]bool)
-		time.AfterFunc(replayTime, t.endReplay)
-	}
-}
-
-func (t *topic) endReplay() {
-	r := &t.replay
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	t.replaying.Add(-r.size)
-	r.served, r.batches, r.size, r.missed = nil, nil, 0, 0
-}
-
-// keep copies a publication, since its publisher may reuse it. It reports whether the time for that still lasts.
-func (t *topic) keep(batch *cluster.PubSubBatch) bool {
-	r := &t.replay
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.served == nil {
-		return false
-	}
-	for _, message := range batch.Envelopes {
-		size := int64(proto.Size(message) + replayOverhead)
-		if r.missed > 0 || t.replaying.Load()+size > maxReplay {
-			r.missed++
-			continue
+		t.start(m.inheritance)
+		for _, e := range t.early {
+			t.serve(e)
 		}
-		t.replaying.Add(size)
-		r.size += size
-		if r.lastSize += size; len(r.batches) == 0 || r.lastSize > replayBatch {
-			r.batches, r.lastSize = append(r.batches, nil), size
+		if t.early = nil; t.leaving {
+			t.stop(c)
 		}
-		last := &r.batches[len(r.batches)-1]
-		*last = append(*last, proto.Clone(message))
+	case moveOn: // a start must end first, or it could take the log away from the next activation
+		if t.leaving = true; t.is(topicServing) {
+			t.stop(c)
+		}
+	case unused:
+		t.mu.Lock()
+		idle := t.isUnused()
+		t.unlock()
+		if idle {
+			t.stop(c)
+		}
+	case *actor.Stopping, *actor.Restarting:
+		t.leave()
+		for _, e := range t.early {
+			t.all.reply(e.Sender, new(actor.DeadLetterResponse))
+		}
+	case watchNode, *actor.Terminated:
+		t.followOldNode(c)
+	case actor.SystemMessage, actor.AutoReceiveMessage:
+	default:
+		t.accept(&actor.MessageEnvelope{Header: headerOf(c), Message: m, Sender: c.Sender()})
 	}
-	return true
 }
 
-// serve records that a subscription is up to date, and returns what it has lacked.
-func (r *replay) serve(sub subscription) (batches [][]proto.Message, missed int) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.served == nil || r.served[sub] {
-		return nil, 0
-	}
-	r.served[sub] = true
-	return r.batches, r.missed
+func (t *topic) is(state topicState) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.state == state
 }
 
-func (t *topic) subscribe(c actor.Context, sub subscription) {
-	mark := markOf(c)
-	if address := sub.pid.address; mark != "" && address != "" && address != t.node.Address() {
-		if t.nodes[address] == nil {
-			t.nodes[address] = make(map[subscription]bool)
-			c.Watch(actor.NewPID(address, cluster.PubSubDeliveryName))
-		}
-		t.nodes[address][sub] = true
-	}
-	batches, missed := t.replay.serve(sub)
-	if mark != renewal {
+func (t *topic) stop(c actor.Context) {
+	t.leave()
+	c.Stop(c.Self())
+}
+
+// accept serves a request, or keeps it until the start has ended. Beyond the size of a log, it keeps only its sender, who sends it again.
+func (t *topic) accept(e *actor.MessageEnvelope) {
+	if !t.is(topicStarting) {
+		t.serve(e)
 		return
 	}
-	if missed > 0 {
-		t.hooks.Log.Warn("a subscriber has missed publications while its topic moved",
-			zap.String("topic", t.name), zap.Int("missed", missed))
+	if m, ok := e.Message.(*topicCall); ok {
+		if t.earlySize > maxLog {
+			e.Message = &topicReply{Again: true}
+		}
+		t.earlySize += proto.Size(m)
 	}
-	if len(batches) == 0 {
+	t.early = append(t.early, e)
+}
+
+func (t *topic) serve(e *actor.MessageEnvelope) {
+	t.mu.Lock()
+	defer t.unlock()
+	t.used = time.Now()
+	if t.state != topicServing { // the request has not run, and its sender looks for the next activation
+		t.answer(e.Sender, new(actor.DeadLetterResponse))
 		return
 	}
-	address := sub.pid.address
-	if sub.ofGrain() { // as the topic does, or later publications could pass these
-		address = t.Get(sub.subscriber().GetClusterIdentity()).GetAddress()
-	}
-	if address == "" {
-		return
-	}
-	for _, batch := range batches {
-		c.Send(actor.NewPID(address, cluster.PubSubDeliveryName), &cluster.DeliverBatchRequest{
-			Subscribers: &cluster.Subscribers{Subscribers: []*cluster.SubscriberIdentity{sub.subscriber()}},
-			PubSubBatch: &cluster.PubSubBatch{Envelopes: slices.Clip(batch)}, Topic: t.name,
-		})
+	switch m := e.Message.(type) {
+	case *topicReply:
+		t.answer(e.Sender, m)
+	case *topicCall:
+		t.serveCall(e.Sender, m)
+	default:
+		t.serveProtoactor(e)
 	}
 }
 
-func markOf(c actor.Context) string {
-	if header := c.MessageHeader(); header != nil {
-		return header.Get(heldHeader)
-	}
-	return ""
+func (t *topic) answer(sender *actor.PID, reply any) {
+	t.replies = append(t.replies, waiter{sender, reply})
 }
 
-func (t *topic) unsubscribe(c actor.Context, sub subscription) {
-	t.replay.serve(sub)
-	address := sub.pid.address
-	if delete(t.nodes[address], sub); t.nodes[address] != nil && len(t.nodes[address]) == 0 {
-		delete(t.nodes, address)
-		c.Unwatch(actor.NewPID(address, cluster.PubSubDeliveryName))
-	}
-	if markOf(c) == "" {
-		go t.subscriptions.announce(sub, nil, true)
+func (t *topic) serveCall(sender *actor.PID, m *topicCall) {
+	switch key := readerKeyOf(m.GetReader()); {
+	case m.GetVerb() == clusterpb.TopicCall_PUBLISH:
+		t.publish(m.GetEntries(), sender, new(topicReply), &topicReply{Again: true})
+	case m.GetVerb() == clusterpb.TopicCall_LOCATE || key == readerKey{}:
+		t.answer(sender, &topicReply{Epoch: t.epoch, End: t.log.end()})
+	case m.GetVerb() == clusterpb.TopicCall_SUBSCRIBE:
+		r := t.subscribe(key, t.old.startOf(&t.log, isOldEpoch(m.GetEpoch())))
+		if key.feed != "" {
+			t.dropOldNode(sender.GetAddress())
+			r.feedReader, r.seen = feedReader{}, time.Now()
+		}
+		if m.GetEpoch() > t.epoch { // it has read a later log, which this one's entries must not follow
+			t.log.confirm(&r.cursor, t.log.end())
+		}
+		t.answerWhenCopied(sender, &topicReply{Epoch: t.epoch, First: r.at, End: t.log.end()}, &topicReply{Again: true})
+	default:
+		t.unsubscribe(key)
+		t.answerWhenCopied(sender, new(topicReply), &topicReply{Again: true})
 	}
 }
 
-// dropNode ends the subscriptions at a node whose session has ended. If it is alive, it renews them.
-func (t *topic) dropNode(c actor.Context, end *actor.Terminated) {
-	if end.GetWho().GetId() != cluster.PubSubDeliveryName {
+// publish appends entries. A full log takes up to as much again, so that publishers keep their turns, and confirms that once it has space.
+func (t *topic) publish(entries [][]byte, sender *actor.PID, confirmation, refusal any) {
+	if t.log.credit() == 0 {
+		t.old.release(&t.log)
+	}
+	if t.log.holders > 0 && (t.log.size >= 2*maxLog || t.log.memory.exhausted()) {
+		t.waiters = append(t.waiters, waiter{sender, refusal})
+		t.log.hurry()
 		return
 	}
-	address := end.GetWho().GetAddress()
-	if end.GetWhy() == actor.TerminatedReason_AddressTerminated { // otherwise the node may only have refused the watch
-		for sub := range t.nodes[address] {
-			t.inner.Receive(posing{c, &cluster.UnsubscribeRequest{Subscriber: sub.subscriber()}})
+	for _, e := range entries {
+		t.log.add(e, len(e))
+	}
+	if t.log.size == 0 || t.log.credit() > 0 {
+		t.answer(sender, confirmation)
+	} else {
+		t.waiters = append(t.waiters, waiter{sender, confirmation})
+	}
+	for _, r := range t.readers {
+		t.wake(r)
+	}
+}
+
+// wake has a reader get what is due for it.
+func (t *topic) wake(r *reader) {
+	if r.key.feed != "" {
+		t.wakeFeed(r)
+	} else {
+		t.wakePush(r)
+	}
+}
+
+// subscribe returns a reader. A new one begins at that entry, and the members learn of it.
+func (t *topic) subscribe(key readerKey, at uint64) *reader {
+	if t.readers[key] == nil {
+		t.all.directory.announce(t.name, t.generation)
+		t.all.directory.change(t.name, key, false)
+		t.add(key, at, 0)
+	}
+	return t.readers[key]
+}
+
+func (t *topic) unsubscribe(key readerKey) {
+	t.all.directory.change(t.name, key, true)
+	t.remove(key)
+}
+
+// answerWhenCopied replies once another member knows the readers, so that a crash cannot undo the change.
+func (t *topic) answerWhenCopied(sender *actor.PID, confirmation, refusal any) {
+	go func() {
+		ctx, cancel := context.WithTimeout(t.all.life, findLimit)
+		defer cancel()
+		if t.all.directory.await(ctx, false) {
+			t.all.reply(sender, confirmation)
+		} else {
+			t.all.reply(sender, refusal)
+		}
+	}()
+}
+
+func (t *topic) add(key readerKey, at uint64, missed int64) {
+	r := &reader{topic: t, key: key}
+	r.missed = missed
+	t.readers[key] = r
+	t.log.confirm(&r.cursor, at)
+	t.old.add(t, key)
+	t.wake(r)
+}
+
+func (t *topic) remove(key readerKey) {
+	r := t.readers[key]
+	if r == nil {
+		return
+	}
+	delete(t.readers, key)
+	t.old.remove(key)
+	r.gone = true
+	t.log.skip(&r.cursor)
+	if r.outlet != nil {
+		r.outlet.push(r)
+	}
+	if r.recall != nil {
+		r.recall()
+	}
+}
+
+// reconcile follows a change of the directory that another node has made.
+func (t *topic) reconcile(key readerKey) {
+	t.mu.Lock()
+	defer t.unlock()
+	switch live, _ := t.all.directory.has(t.name, key); {
+	case t.state != topicServing:
+	case !live:
+		t.remove(key)
+	case t.readers[key] == nil && key.kind != "": // a feed subscribes again by itself
+		t.add(key, t.log.end(), unknownGap)
+	}
+}
+
+// tick skips the readers that are stuck, and drops the feeds that have gone.
+func (t *topic) tick() {
+	t.mu.Lock()
+	defer t.unlock()
+	if t.state == topicClosed || t.all.life.Err() != nil {
+		return
+	}
+	t.old.expire(&t.log)
+	for key, r := range t.readers {
+		switch seen := r.lastSeen(); {
+		case key.feed != "" && time.Since(seen) > absenceLimit && t.state == topicServing:
+			if unread := t.log.end() - r.at; unread > 0 {
+				t.all.env.Lost(t.name, unread, snapshot.LostUnreachable, errFeedAbsent)
+			}
+			t.unsubscribe(key)
+		case t.log.stalls(&r.cursor, seen):
+			t.all.warnOfStall(t.name, key.String())
+			t.log.skip(&r.cursor)
 		}
 	}
-	delete(t.nodes, address)
+	if t.state == topicServing && t.isUnused() {
+		t.answer(t.self, unused{})
+	}
+	t.log.schedule(t.log.size > 0 || len(t.waiters) > 0)
 }
 
-// delivering is a context that shows who gets a publication. A topic with a store has subscribers of which it was not told.
-type delivering struct {
-	actor.Context
-	topic *topic
-}
+func (t *topic) isUnused() bool { return len(t.readers) == 0 && time.Since(t.used) > absenceLimit }
 
-// Send implements actor.Context.
-func (d delivering) Send(to *actor.PID, message any) {
-	if delivery, ok := message.(*cluster.DeliverBatchRequest); ok {
-		for _, subscriber := range delivery.Subscribers.GetSubscribers() {
-			d.topic.replay.serve(subscriptionOf(d.topic.name, subscriber))
+func (t *topic) report() (subscribers int, lag uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for key, r := range t.readers {
+		if lag = max(lag, t.log.end()-r.at); key.feed == "" {
+			subscribers++
 		}
 	}
-	d.Context.Send(to, message)
+	return subscribers, lag
 }
 
-// posing is a context with another message, which needs no answer.
-type posing struct {
-	actor.Context
-	message any
+// warnOfStall logs at most one line in stallLimit.
+func (t *topics) warnOfStall(name, subscriber string) {
+	if last := t.stallLogged.Load(); last != nil && time.Since(*last) < stallLimit || !t.stallLogged.CompareAndSwap(last, new(time.Now())) {
+		return
+	}
+	t.hooks.Log.Warn("a topic goes on without a subscriber that is stuck or out of reach",
+		zap.String("topic", escape.Cut(name)), zap.String("subscriber", escape.Cut(subscriber)))
 }
-
-// Message implements actor.Context.
-func (p posing) Message() any { return p.message }
-
-// Respond implements actor.Context.
-func (posing) Respond(any) {}

@@ -115,7 +115,7 @@ func TestValuesOfAMemberReturnWithIt(t *testing.T) {
 	})
 }
 
-// A member of v0.12.0 sends the state of each process that it has ever known.
+// A member with another provider sends the state of each process that it has ever known.
 func TestStatesOfLongAgoAreNotPassedOn(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)
 	onSite(t, nil, func(s *site) {

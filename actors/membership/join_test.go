@@ -237,6 +237,7 @@ func TestShutdownIsTheWholeStopOfAJoinedMember(t *testing.T) {
 }
 
 func TestARollingRestartNeedsOnlyTheReadinessOfTheNewMember(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
 	withService(t, func(s *service) {
 		end := s.load(append(s.grainsOf(1, 2), s.grainsOf(2, 2)...))
 		for _, member := range []int{1, 2, 1} {

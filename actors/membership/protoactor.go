@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -35,7 +36,7 @@ func (g gossip) Receive(c actor.Context) {
 		g.ReceiveState(m.GetState(), c) // the rest of protoactor's handler has no effect
 		c.Respond(new(cluster.GossipResponse))
 	case *cluster.SendGossipStateRequest:
-		g.memory.runRound(time.Now(), func() { g.GossipActor.Receive(quietly{c}) })
+		g.memory.runRound(time.Now(), func() { g.sendState(c) })
 	case *cluster.ClusterTopology:
 		g.memory.setView(m.GetMembers())
 		g.GossipActor.Receive(c)
@@ -44,12 +45,42 @@ func (g gossip) Receive(c actor.Context) {
 	}
 }
 
-// quietly is a context that logs warnings at the level for debugging. protoactor warns of each request to a member that has failed, which
-// the roster reports once.
-type quietly struct{ actor.Context }
+// shuffling guards the random source with which protoactor orders the receivers of a round. All members in a process share that source, and
+// it has no lock of its own.
+var shuffling sync.Mutex
 
-// Logger implements actor.Context.
-func (q quietly) Logger() *slog.Logger { return slog.New(demoting{q.Context.Logger().Handler()}) }
+// sendState runs protoactor's round. That shuffles before it first uses its context, so the lock is free again before anything can wait.
+func (g gossip) sendState(c actor.Context) {
+	shuffling.Lock()
+	shuffled := sync.OnceFunc(shuffling.Unlock)
+	defer shuffled()
+	g.GossipActor.Receive(round{c, shuffled})
+}
+
+// round is the context of one round of gossip. It calls shuffled before each method that may wait.
+type round struct {
+	actor.Context
+	shuffled func()
+}
+
+// RequestFuture implements actor.Context.
+func (r round) RequestFuture(pid *actor.PID, message any, timeout time.Duration) actor.Future {
+	r.shuffled()
+	return r.Context.RequestFuture(pid, message, timeout)
+}
+
+// Respond implements actor.Context.
+func (r round) Respond(response any) {
+	r.shuffled()
+	r.Context.Respond(response)
+}
+
+// Logger implements actor.Context. It logs warnings at the level for debugging: protoactor warns of each request to a member that has
+// failed, which the roster reports once.
+func (r round) Logger() *slog.Logger {
+	r.shuffled()
+	return slog.New(demoting{r.Context.Logger().Handler()})
+}
 
 type demoting struct{ slog.Handler }
 

@@ -67,7 +67,7 @@ func TestAHalfConnectedNewcomerIsNotReadyAndTheOthersAre(t *testing.T) {
 				}
 				time.Sleep(20 * time.Millisecond)
 			}
-			require.Equal(s.t, "a member has not answered", notReady(s.Node(leaver)))
+			require.Equal(s.t, "no quorum", notReady(s.Node(leaver)))
 			require.Contains(s.t, bannerOf(s.Node(leaver)), "No answer from member "+s.Node(other).Address())
 			s.Heal()
 			time.Sleep(10 * time.Second)

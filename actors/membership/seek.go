@@ -1,8 +1,11 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -15,7 +18,8 @@ import (
 // seeker keeps calling the seeds and the lost members, because memberlist does not mend a partition by itself.
 type seeker struct {
 	*provider
-	ctx context.Context
+	ctx       context.Context
+	listening []string // this node's addresses
 	// calling and exchanging have the addresses for which call and exchange are running.
 	calling, exchanging sync.Map
 }
@@ -32,7 +36,7 @@ func (s *seeker) run() {
 		for _, seed := range seeds {
 			go s.call(seed)
 		}
-		for _, address := range s.roster.lost() {
+		for _, address := range s.roster.lost(time.Now()) {
 			go s.call(address)
 		}
 		select {
@@ -51,21 +55,42 @@ func (s *seeker) call(addresses string) {
 	defer s.calling.Delete(addresses)
 	ctx, cancel := context.WithTimeout(actors.FailFast(s.ctx), s.cfg.seekEvery()-s.cfg.tick()) // it ends before the next round
 	defer cancel()
+	result := seedResult{began: time.Now()}
 	e, err := s.node.Connect(ctx, addresses)
+	if err == nil { // a session outlasts its peer's process
+		result.address = e.Address()
+		err = endpoint.PeerOf(e).Reach(ctx)
+	}
 	switch {
 	case errors.Is(err, endpoint.ErrOwnAddress):
-		s.report.calledSeed(addresses, seedResult{})
+		result.address = s.roster.address
+	case errors.Is(err, syscall.ECONNREFUSED):
+		result.err = err
+		s.roster.noteExit(cmp.Or(result.address, addresses))
 	case err != nil:
-		if errors.Is(err, syscall.ECONNREFUSED) {
-			s.roster.noteExit(addresses)
-		}
-		s.report.calledSeed(addresses, seedResult{err: err})
-	case s.roster.knows(e.Address()):
-		s.report.calledSeed(addresses, seedResult{address: e.Address()})
-	default:
-		s.transport.send(e.Address(), s.roster.greeting(time.Now(), e.Address())) // the answer names its cluster
-		s.report.calledSeed(addresses, seedResult{address: e.Address(), err: s.join(e.Address())})
+		result.err, result.silent = err, sharesFamily(s.listening, addresses)
+	case !s.roster.knows(result.address):
+		s.transport.send(result.address, s.roster.greeting(time.Now(), result.address)) // the answer names its cluster
+		result.err = s.join(result.address)
 	}
+	if s.report.calledSeed(time.Now(), addresses, result) {
+		s.roster.wake()
+	}
+}
+
+// sharesFamily reports whether a node with these addresses could dial a seed. Dual-stack DNS also lists the other IP family's, whose
+// silence means nothing.
+func sharesFamily(own []string, seed string) bool {
+	for address := range strings.SplitSeq(seed, ",") {
+		to, err := netip.ParseAddrPort(address)
+		if err != nil || slices.ContainsFunc(own, func(address string) bool {
+			from, err := netip.ParseAddrPort(address)
+			return err != nil || from.Addr().Unmap().Is4() == to.Addr().Unmap().Is4()
+		}) {
+			return true
+		}
+	}
+	return len(own) == 0
 }
 
 // exchange merges this node's list with that of a member. If that fails, the member's next signal causes another attempt.

@@ -88,7 +88,7 @@ func onSite(t *testing.T, change func(int, *settings), test func(*site), options
 
 func (s *site) join(n *actorstest.Node) {
 	set := settings{name: "shop", kinds: []string{"cart"},
-		Config: membership.Config{Seeds: discovery.Static("node0-rail0:7400,node0-rail1:7400", "node1-rail0:7400"), Quorum: 2}}
+		Seeds: discovery.Static("node0-rail0:7400,node0-rail1:7400", "node1-rail0:7400"), Quorum: 2}
 	if s.change != nil {
 		s.change(n.Index, &set)
 	}

@@ -33,6 +33,10 @@ func (f *finder) cluster() {
 	}
 	if silent := byState[snapshot.MemberSilent]; len(silent) > 0 {
 		f.add("member", false, "No answer from %s.%s", members(silent), margin)
+		margin = ""
+	}
+	if margin != "" && c.HasQuorum && c.Spare == 0 {
+		f.add("cluster", false, "%s It needs %d of its %s: add a member.", spare(0), c.Quorum, plural(c.Members, "member"))
 	}
 }
 

@@ -36,6 +36,7 @@ type finder struct {
 func Of(n *snapshot.Node) []snapshot.Problem {
 	f := finder{Node: n, kinds: make(map[string]int)}
 	f.cluster()
+	f.store()
 	f.overload()
 	f.backlogs()
 	f.losses()
@@ -44,6 +45,7 @@ func Of(n *snapshot.Node) []snapshot.Problem {
 	f.memory()
 	f.shed()
 	f.restarts()
+	f.failedCalls()
 	f.calls()
 	f.certificates()
 	critical := slices.DeleteFunc(slices.Clone(f.found), func(p snapshot.Problem) bool { return !p.Critical })
@@ -120,7 +122,11 @@ func (f *finder) peers() {
 	}
 	f.addPeers("peer", true, "No rail works to", cutOff)
 	f.addPeers("drain", true, "Only drained rails are up to", lastResort)
-	f.addPeers("peer", false, "Lost without a goodbye in the last hour:", f.LostPeers)
+	lost := slices.Clone(f.LostPeers)
+	if len(lost) > 0 {
+		lost[0] = f.name(lost[0]) // the others are only counted
+	}
+	f.addPeers("peer", false, "Lost without a goodbye in the last hour:", lost)
 	if len(failed) == 1 {
 		f.add("rail", false, "%s.", failed[0].failure())
 	} else if len(failed) > 1 {
@@ -192,6 +198,13 @@ func (f *finder) restarts() {
 	}
 }
 
+func (f *finder) failedCalls() {
+	if c := f.FailedCalls; c.Count > 0 {
+		f.add("unanswered", false, "%s got no answer in the last %s. The latest: %.200s", plural(c.Count, "call"),
+			span(max(f.At.Sub(c.Since), 0)), c.Error)
+	}
+}
+
 func (f *finder) calls() {
 	c := f.Calls.Slowest
 	if c.Parts.Total() < slow {
@@ -216,12 +229,12 @@ func (f *finder) certificates() {
 	}
 }
 
-// name returns a peer's name, or its address if it is not connected.
+// name returns a peer's name, or its address if that is not known.
 func (f *finder) name(address string) string {
 	if i := slices.IndexFunc(f.Endpoints, func(e snapshot.Endpoint) bool { return e.Peer == address }); i >= 0 {
 		return f.Endpoints[i].Name
 	}
-	return address
+	return cmp.Or(f.PastNames[address], address)
 }
 
 func plural[N int | uint64](n N, noun string) string {

@@ -2,6 +2,7 @@ package memberlist
 
 import (
 	"cmp"
+	"context"
 	"log"
 	"strings"
 
@@ -12,8 +13,8 @@ import (
 
 // newLog returns a rate-limited logger for the library, which logs every invalid packet. to may be nil.
 func newLog(to *zap.Logger) (_ *log.Logger, stop func()) {
-	limited, stop := loglimit.Wrap(cmp.Or(to, zap.NewNop()))
-	return log.New(lineWriter{limited}, "", 0), stop
+	limited := loglimit.Wrap(cmp.Or(to, zap.NewNop()))
+	return log.New(lineWriter{limited.Logger}, "", 0), func() { limited.Close(context.Background()) }
 }
 
 // lineWriter puts each line into a field, because the limit counts by message.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -109,9 +110,14 @@ func TestGossipBeyondLoopbackNeedsASecret(t *testing.T) {
 		require.ErrorIs(t, err, memberlist.ErrConfig)
 		require.Regexp(t, "Secret is empty.*Insecure", err.Error())
 	}
+	for _, weak := range []string{"change me", strings.Repeat(" ", 16)} {
+		_, err := memberlist.Join(memberlist.Config{Node: "127.0.0.1:7400", Bind: "192.0.2.1:0", Secret: []byte(weak)})
+		require.ErrorContains(t, err, "Secret is too short")
+	}
 	// The host lacks this address, so these get as far as the attempt to listen.
 	for _, cfg := range []memberlist.Config{
-		{Secret: []byte("a secret")}, {Insecure: true}, {Change: func(c *hashicorp.Config) { c.SecretKey = make([]byte, 16) }},
+		{Secret: []byte("sixteen bytes ok"), AcceptSecret: []byte("old")},
+		{Insecure: true}, {Change: func(c *hashicorp.Config) { c.SecretKey = make([]byte, 16) }},
 	} {
 		cfg.Node, cfg.Bind = "127.0.0.1:7400", "192.0.2.1:0"
 		_, err := memberlist.Join(cfg)

@@ -51,11 +51,11 @@ func nics(host, n int) (list []paths.Address) {
 }
 
 func pathOf(i int) paths.Path {
-	return paths.Path{Pair: paths.Pair{Local: nics(1, i+1)[i].Bound, Remote: nics(2, i+1)[i].Address}}
+	return paths.Path{Local: nics(1, i+1)[i].Bound, Remote: nics(2, i+1)[i].Address}
 }
 
 func report(t *testing.T, serial uint64, addresses []paths.Address) []byte {
-	b, err := (&paths.Survey{Host: paths.Host{Addresses: addresses}, Serial: serial}).Encode(nil)
+	b, err := (&paths.Survey{Addresses: addresses, Serial: serial}).Encode(nil)
 	require.NoError(t, err)
 	return b
 }

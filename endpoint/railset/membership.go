@@ -61,7 +61,7 @@ func (s *Set) prune() {
 
 func (e Located) apply(s *Set) {
 	if id, ok := s.rails.free(); ok && s.view.opener {
-		path := paths.Path{Pair: paths.Pair{Local: e.Dial.From, Remote: e.Address}, PinLocal: e.Dial.NIC != ""}
+		path := paths.Path{Local: e.Dial.From, Remote: e.Address, PinLocal: e.Dial.NIC != ""}
 		s.add(Rail{ID: id, Path: path, Remote: e.Address, Dial: e.Dial, provisional: true})
 	}
 }

@@ -34,7 +34,7 @@ type Set struct {
 
 // New returns a set without rails. The outage limit runs from now.
 func New(now time.Duration, cfg Config) *Set {
-	return &Set{state: state{cfg: cfg}, outage: outage{notBefore: now}}
+	return &Set{cfg: cfg, outage: outage{notBefore: now}}
 }
 
 // Step applies an event, and returns what the owner must do. It takes ownership of view, which must be new for each step.

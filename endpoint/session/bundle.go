@@ -75,9 +75,8 @@ func (p *writePlan) closeBundle() {
 		return
 	}
 	size := len(p.scratch) - p.bundleAt
-	p.addEntry(&planned{size: size, item: item{
-		kind: wire.KindChunk, frames: uint32(len(p.bundle.ops)), bytes: uint32(size), puts: p.bundle,
-	}})
+	p.addEntry(&planned{size: size,
+		kind: wire.KindChunk, frames: uint32(len(p.bundle.ops)), bytes: uint32(size), puts: p.bundle})
 	p.bundle = nil
 }
 

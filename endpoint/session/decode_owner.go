@@ -20,8 +20,13 @@ type DecodeQueue interface {
 	// Next reports that the previous messages have been delivered, or that the session is closed. It returns messages that are quick to
 	// decode, or else reports that the next one is slow. With neither, the decode queue has ended.
 	Next(now time.Duration) (quick []Delivery, slow bool)
-	// SlowSize returns the size of that slow message.
+	// SlowSize returns the size of that slow message, and Target its actor. The owner may leave it where it is, and call Next again.
 	SlowSize() int
+	Target() string
+	// Overtake looks at what has arrived behind that message since the previous call. It returns a copy of the latest query or nil, since a
+	// sender must learn of its actor's progress even while its messages wait. It moves a Stop to the front, for Next, and reports whether
+	// it has: that passes a mailbox too.
+	Overtake() (query *Delivery, stop bool)
 	// TakeSlow returns that slow message, once the owner is ready to decode it. It returns nil if the message has been declined
 	// meanwhile, or the session is closed. Next follows in either case.
 	TakeSlow() *Delivery

@@ -74,17 +74,20 @@ func (g *Generation) explainedBy(lateness time.Duration) bool {
 	return works && (notRead || notAsked || silence < latenessSpread*lateness)
 }
 
-// Excused reports whether a late process explains a suspect connection's silence, so that a candidate must not replace it yet (rule 6).
-// greeting is the time that the peer took to answer the candidate's handshake, or 0, and is a sample of how late the peer's process is.
-// One answer may be prompt by luck, so the sample counts as at least Config.StallWait. The owner calls ReportSocket first, since only a
-// path that is known to work is spared.
+// queued reports whether a suspect's data, or the peer's answer, is on its way behind other traffic.
+func (g *Generation) queued() bool { return g.nic.excuses(g) || g.trickle.goesOn(g.s.now) }
+
+// Excused reports whether a late process or a queue explains a suspect connection's silence, so that a candidate must not replace it yet
+// (rule 6). greeting is the time that the peer took to answer the candidate's handshake, or 0, and is a sample of how late the peer's
+// process is. One answer may be prompt by luck, so the sample counts as at least Config.StallWait. The owner calls ReportSocket first,
+// since a late process excuses only a path that is known to work.
 func (g *Generation) Excused(now, greeting time.Duration) bool {
 	g.s.now = now
 	worst := max(greeting-g.health.late.distance(), g.s.cfg.StallWait)
 	for each := range g.s.lanes.live() {
 		worst = max(worst, each.health.late.peak-each.health.late.distance())
 	}
-	return g.Suspect() && g.explainedBy(worst)
+	return g.Suspect() && (g.explainedBy(worst) || g.queued())
 }
 
 // noteDelivering records that a reader of this connection is busy, and has made no progress since the given time. It reports whether that

@@ -15,12 +15,17 @@ type Message struct {
 	System bool
 	// Stream marks a stream's data. As a System message it is a write whose latency matters like that of a request. As the
 	// notification of a put it says that the put is bulk data, however small.
-	Stream  bool
-	Headers []byte
+	Stream bool
+	// Checkpoint sends a small message like a large one that is slow to decode, so that the peer can leave it encoded (rule 12). It has no
+	// effect without a payload.
+	Checkpoint bool
+	Headers    []byte
 	// Payload may be reused after Send, unless it is larger than wire.MaxInline: then the session keeps it.
 	Payload []byte
 	// Lent means that Payload came from Buffer, and may be recycled once it is acknowledged.
 	Lent bool
+	// Loan is set if a large Payload remains its sender's.
+	Loan *Loan
 	// Ticket is set if the owner accepted the message earlier than it is sent.
 	Ticket Ticket
 	// Gate may be set on the notification of a put.
@@ -31,8 +36,8 @@ type Message struct {
 // maxHeaders bounds the headers of one message, in bytes.
 const maxHeaders = 8 << 10
 
-// outgoing is a message of ours while it is not encoded in a segment.
-type outgoing struct {
+// ownMessage is a message of ours while it is not encoded in a segment.
+type ownMessage struct {
 	target, sender, typ *Name
 	system              bool
 	strikes             uint8 // connections that the peer has ended because of it
@@ -82,7 +87,7 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 	case len(m.Payload) <= wire.MaxInline && s.bulkWaits(m.Target): // for larger ones, see Generation.enqueue
 		s.activity.noteContended(now)
 	}
-	var out outgoing // set field by field: a composite literal would be built and then copied, which stalls the CPU
+	var out ownMessage // set field by field: a composite literal would be built and then copied, which stalls the CPU
 	out.target, out.sender, out.typ, out.system = m.Target, m.Sender, m.Type, m.System
 	out.headers = m.Headers
 	out.payload = m.Payload
@@ -93,9 +98,13 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 		s.large.advance(m.Target, out.wave)
 	}
 	s.callers.arrived(now)
-	if len(m.Payload) > wire.MaxInline {
-		s.large.send(&out, m.Lent)
-	} else {
+	switch {
+	case len(m.Payload) > wire.MaxInline:
+		s.large.send(&out, m.Lent, m.Loan)
+	case m.Checkpoint && len(m.Payload) > 0 && s.decodeQueues.available():
+		out.payload = clone(m.Payload)
+		s.large.send(&out, false, nil)
+	default:
 		s.channels.enqueue(&out)
 	}
 	return nil
@@ -103,13 +112,13 @@ func (s *Session) Send(now time.Duration, m *Message) error {
 
 // addUndelivered reports a message that will not be sent again. A large one is reported only once, although both its placeholder and its
 // payload can fail.
-func (q *effectQueue) addUndelivered(m *outgoing, err error) {
+func (q *effectQueue) addUndelivered(m *ownMessage, err error) {
 	payload := m.payload
 	if o := m.large; o != nil {
 		if o.message().reported {
 			return
 		}
-		o.message().reported, payload = true, o.Data
+		o.message().reported, payload = true, o.reportedPayload()
 	}
 	q.add(Effect{Kind: Undelivered, Err: err, Message: &Message{
 		Target: m.target, Sender: m.sender, Type: m.typ, System: m.system, Headers: m.headers, Payload: payload,

@@ -241,8 +241,8 @@ func (p *writePlan) addRDMAWrite(o *Op, size uint64, key *remoteKey) {
 	g.markChunk(o, extended[len(p.scratch):])
 	p.setScratch(extended)
 	o.pinFrame()
-	p.addEntry(&planned{size: g.headerSize(), item: item{kind: wire.KindPlaced, op: o, at: chunk.at, n: uint32(chunk.n), frames: 1,
-		bytes: uint32(g.headerSize()) + uint32(chunk.n), bulk: true}})
+	p.addEntry(&planned{size: g.headerSize(), kind: wire.KindPlaced, op: o, at: chunk.at, n: uint32(chunk.n), frames: 1,
+		bytes: uint32(g.headerSize()) + uint32(chunk.n), bulk: true})
 	p.size += int(chunk.n)
 }
 

@@ -82,13 +82,13 @@ func (u *suspicion) expire(now time.Duration, current progress) bool {
 
 func (u *suspicion) extend(until time.Duration) { u.graceEnd = until }
 
-// judge fences a suspect whose grace period has ended without progress, unless lateness explains that.
+// judge fences a suspect whose grace period has ended without progress, unless lateness or a queue explains that.
 func (g *Generation) judge() {
 	s := g.s
 	if !g.suspicion.expire(s.now, g.progress()) {
 		return
 	}
-	if g.explainedBy(g.witnessLateness()) {
+	if g.explainedBy(g.witnessLateness()) || g.queued() {
 		g.suspicion.extend(s.now + s.cfg.WitnessWait)
 		return
 	}

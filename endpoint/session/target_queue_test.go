@@ -23,7 +23,7 @@ func newTargetQueues(t testing.TB) targetQueues {
 }
 
 func (q targetQueues) send(target string, size int) *Op {
-	m := outgoing{target: Inline(target), payload: endless[:size]}
+	m := ownMessage{target: Inline(target), payload: endless[:size]}
 	o := newLargeOp(q.s.now, q.s.ops.nextID(), &m, false)
 	q.s.pacer.addLarge(m.target, size)
 	q.s.large.joinTargetQueue(o)
@@ -35,7 +35,7 @@ func (q targetQueues) send(target string, size int) *Op {
 // take plans all of the message whose turn it is.
 func (q targetQueues) take() *planned {
 	o, f := q.g.queue.bulk.next(q.g)
-	e := &planned{item: item{op: o, bytes: uint32(o.take(uint64(o.size())).n)}}
+	e := &planned{op: o, bytes: uint32(o.take(uint64(o.size())).n)}
 	e.turn = q.g.queue.bulk.charge(q.g, f, e.bytes)
 	q.g.queue.bulk.endPlan()
 	return e

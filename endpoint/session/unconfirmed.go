@@ -7,7 +7,7 @@ import "iter"
 func (s *Session) Unconfirmed() iter.Seq[*Message] {
 	return func(yield func(*Message) bool) {
 		var m Message
-		each := func(out *outgoing, payload []byte) bool {
+		each := func(out *ownMessage, payload []byte) bool {
 			m = Message{Target: out.target, Sender: out.sender, Type: out.typ, System: out.system, Headers: out.headers, Payload: payload}
 			return out.isVoid() || yield(&m)
 		}

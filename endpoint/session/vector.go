@@ -56,7 +56,7 @@ func (o *Op) size() int {
 }
 
 // small reports whether the operation is copied whole behind one header.
-func (o *Op) small() bool { return o.vector == nil && len(o.Data) <= smallOp }
+func (o *Op) small() bool { return o.vector == nil && len(o.Data) <= smallOp && o.Kind != LargeMessage }
 
 // memoryAt returns the contiguous local memory from a position on, and the Base for which Base+position is its offset in the region.
 func (o *Op) memoryAt(position uint64) (data []byte, base uint64) {

@@ -112,7 +112,7 @@ func TestDroppedMessageDoesNotBlockFlush(t *testing.T) {
 	for name, large := range map[string]bool{"small": false, "large": true} {
 		t.Run(name, func(t *testing.T) {
 			s := newPair(t, newTable()).s[0]
-			q := outgoing{target: s.Intern("t"), typ: s.Intern("k"), wave: s.waves.join()}
+			q := ownMessage{target: s.Intern("t"), typ: s.Intern("k"), wave: s.waves.join()}
 			if large {
 				q.payload = make([]byte, 1<<20)
 				s.ops.addInternal(newLargeOp(0, 7, &q, false))

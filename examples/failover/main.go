@@ -93,9 +93,9 @@ func run(ctx context.Context, out io.Writer) (err error) {
 	defer func() { err = errors.Join(err, left.end()) }()
 
 	s := &story{
-		watcher: watcher{out: out, began: time.Now(), names: names, policy: policy, events: left.node.Events().Subscribe(ctx)},
-		cables:  cables,
-		load:    application,
+		out: out, began: time.Now(), names: names, policy: policy, events: left.node.Events().Subscribe(ctx),
+		cables: cables,
+		load:   application,
 	}
 	if err := s.load.connect(ctx, left, right); err != nil {
 		return err

@@ -1,6 +1,6 @@
-// Feed is the server of docs/guides/publishing.md, with its client. It publishes quotes, and can be restarted under load:
+// Feed is a server with its client, which its README.md explains. It publishes quotes, and can be restarted under load:
 //
-//	go run ./examples/feed -rails 127.0.0.1:7400
+//	go run ./examples/feed -rail 127.0.0.1:7400
 //	go run ./examples/feed -server 127.0.0.1:7400 -work 500ms
 package main
 
@@ -12,7 +12,6 @@ import (
 	"log"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
 
@@ -23,7 +22,7 @@ import (
 )
 
 var (
-	rails  = flag.String("rails", "127.0.0.1:0", "this node's addresses, one for each NIC, separated by commas")
+	rails  []rail.Binding
 	server = flag.String("server", "", "be a client of the server at this address")
 	work   = flag.Duration("work", 0, "how long a client takes for each quote")
 	load   = flag.Duration("load", 0, "how long a server takes to load its state")
@@ -42,7 +41,15 @@ func main() {
 		secret, err = actors.SecretFile(path)
 		return err
 	})
+	flag.Func("rail", "a local address or NIC, such as eth1:7400; repeat for each NIC (default 127.0.0.1:0)", func(text string) error {
+		binding, err := rail.ParseBinding(text)
+		rails = append(rails, binding)
+		return err
+	})
 	flag.Parse()
+	if rails == nil {
+		rails = []rail.Binding{rail.TCP("127.0.0.1:0")}
+	}
 	running, release := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer release()
 	if *server == "" {
@@ -54,13 +61,11 @@ func main() {
 
 func start(setup func(*actors.Node) error) *actors.Node {
 	cfg := actors.Config{
+		Rails:        rails,
 		Setup:        setup,
 		Secret:       secret,
 		JSONTypes:    map[string]any{"quote": quote{}, "subscribe": subscribe{}, "get-latest": getLatest{}},
 		EndOnRefusal: *server == "", // a server gives up on a crashed client at once, but a client waits for its server
-	}
-	for address := range strings.SplitSeq(*rails, ",") {
-		cfg.Rails = append(cfg.Rails, rail.TCP(address))
 	}
 	node, err := actors.Start(actors.NewSystem(), cfg)
 	if errors.Is(err, actors.ErrConfig) && len(secret) == 0 {

@@ -32,10 +32,10 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-func TestTheGuideQuotesThisProgram(t *testing.T) {
+func TestTheReadmeQuotesThisProgram(t *testing.T) {
 	source, err := os.ReadFile("main.go")
 	require.NoError(t, err)
-	guide, err := os.ReadFile("../../docs/guides/publishing.md")
+	guide, err := os.ReadFile("README.md")
 	require.NoError(t, err)
 	_, quote, found := strings.Cut(string(guide), "```golang\n")
 	require.True(t, found)
@@ -136,11 +136,11 @@ func newSite(t *testing.T) site {
 func (s site) server() *process { return s.slowServer(0) }
 
 func (s site) slowServer(load time.Duration) *process {
-	return launch(s.t, "-rails", s.first+","+s.second, "-every", "2ms", "-load", load.String())
+	return launch(s.t, "-rail", s.first, "-rail", s.second, "-every", "2ms", "-load", load.String())
 }
 
 func (s site) client(work, every string) *process {
-	return launch(s.t, "-rails", "127.0.0.1:0,127.0.0.1:0", "-server", s.first, "-work", work, "-every", every)
+	return launch(s.t, "-rail", "127.0.0.1:0", "-rail", "127.0.0.1:0", "-server", s.first, "-work", work, "-every", every)
 }
 
 func TestAFrozenSubscriberSkipsQuotesAndDelaysNoOther(t *testing.T) {
@@ -233,7 +233,7 @@ func TestSecretFileAdmitsOnlyItsHolders(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "secret")
 	require.NoError(t, os.WriteFile(file, []byte("\ufeffthe key\r\n"), 0o600))
 	s := newSite(t)
-	server := launch(t, "-rails", s.first, "-secret-file", file)
+	server := launch(t, "-rail", s.first, "-secret-file", file)
 	stranger := launch(t, "-server", s.first)
 	stranger.await("its rejection", func() bool { return strings.Contains(stranger.read(stranger.log), "secret") })
 	t.Setenv("FEED_SECRET", "the key")

@@ -49,6 +49,6 @@ func rootCommand() *cobra.Command {
 	}
 	root.CompletionOptions.DisableDefaultCmd = true
 	root.AddCommand(serveCommand(), statusCommand(), handoverCommand(), memberCommand(), growCommand(), importCommand(), verifyCommand(),
-		scrubCommand(), evictCommand(), demoCommand(), trialCommand(), version)
+		scrubCommand(), evictCommand(), admitCommand(), demoCommand(), trialCommand(), version)
 	return root
 }

@@ -252,8 +252,8 @@ func invokerIn(v reflect.Value, depth int) (found *actor.MessageInvoker) {
 			return invokerIn(reflect.ValueOf(held), depth)
 		}
 	case v.Kind() == reflect.Struct:
-		for i := range v.NumField() {
-			if inner := invokerIn(v.Field(i), depth); inner != nil && (found == nil || v.Field(i).Type().Implements(mailboxType)) {
+		for _, field := range v.Fields() {
+			if inner := invokerIn(field, depth); inner != nil && (found == nil || field.Type().Implements(mailboxType)) {
 				found = inner
 			}
 		}

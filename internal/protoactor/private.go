@@ -1,6 +1,7 @@
 package protoactor
 
 import (
+	"log/slog"
 	"reflect"
 	"sync/atomic"
 	"unsafe"
@@ -14,6 +15,7 @@ type insideLayout struct {
 	dead    field[int32]
 	sender  field[actor.SenderFunc]
 	process field[*actor.Process]
+	logger  field[*slog.Logger]
 }
 
 var inside = findInside(new(finder))
@@ -23,7 +25,16 @@ func findInside(f *finder) (l insideLayout) {
 	l.dead.find(reflect.TypeFor[*actor.ActorProcess](), "dead", f)
 	l.sender.find(reflect.TypeFor[*actor.RootContext](), "senderMiddleware", f)
 	l.process.find(reflect.TypeFor[*actor.PID](), "p", f)
+	l.logger.find(reflect.TypeFor[*actor.ActorSystem](), "logger", f)
 	return l
+}
+
+// ReplaceLogger gives a system another logger, if it has the old one.
+func ReplaceLogger(system *actor.ActorSystem, old, next *slog.Logger) {
+	word := (*unsafe.Pointer)(unsafe.Pointer(inside.logger.of(unsafe.Pointer(system))))
+	if observe(word) == unsafe.Pointer(old) {
+		publish(word, unsafe.Pointer(next))
+	}
 }
 
 // RootMiddleware returns the root's sender middleware, or nil.

@@ -119,7 +119,7 @@ func familyOf(ip netip.Addr) uint8 {
 
 // route returns the route of a flow. device restricts the lookup to an interface or a VRF, unless it is 0.
 func (k *tables) route(f flow, device int) (entry fibEntry) {
-	header := &nl.RtMsg{RtMsg: unix.RtMsg{Family: familyOf(f.to), Dst_len: uint8(f.to.BitLen()), Flags: unix.RTM_F_FIB_MATCH}}
+	header := &nl.RtMsg{Family: familyOf(f.to), Dst_len: uint8(f.to.BitLen()), Flags: unix.RTM_F_FIB_MATCH}
 	parts := []nl.NetlinkRequestData{header, nl.NewRtAttr(unix.RTA_DST, f.to.AsSlice()), number(unix.RTA_OIF, device)}
 	if f.from.IsValid() {
 		header.Src_len, parts = uint8(f.from.BitLen()), append(parts, nl.NewRtAttr(unix.RTA_SRC, f.from.AsSlice()))

@@ -184,7 +184,7 @@ func TestASlowFirstDialSetsOffNoProbes(t *testing.T) {
 	topology := between("10.1.0.1/24 10.1.1.1/24 10.1.2.1/24", "10.2.0.1/24 10.2.1.1/24 10.2.2.1/24")
 	var rails []Rail
 	for i, state := range []State{Up, Dialing, Dialing} {
-		rails = append(rails, Rail{Path: Path{Pair: topology.pair(i, i)}, State: state})
+		rails = append(rails, Rail{Pair: topology.pair(i, i), State: state})
 	}
 	var m Manager
 	for now := time.Second; now < 5*time.Second; now += 100 * time.Millisecond {
@@ -212,7 +212,7 @@ func TestAddressesThatFitNothing(t *testing.T) {
 
 func TestFirstContactDoesNotMatter(t *testing.T) {
 	w := newWorld(between("10.1.0.1/24 10.1.1.1/24", "10.2.0.1/24 10.2.1.1/24"))
-	w.rails = []Rail{{Path: Path{Pair: w.pair(0, 1)}, State: Up}}
+	w.rails = []Rail{{Pair: w.pair(0, 1), State: Up}}
 	require.Equal(t, "0-0 1-1", w.run(time.Second).String())
 }
 

@@ -57,7 +57,7 @@ func TestProbesForAHeldRailSlowDown(t *testing.T) {
 	for _, result := range []Result{Blocked, Reached} { // the latter is that of a peer which cannot test RDMA
 		top := portsInOneSubnet()
 		top.Local.Addresses = top.Local.Addresses[:1]
-		rails := []Rail{{Path: Path{Pair: top.pair(0, 0)}, State: Up}, {Path: Path{top.pair(0, 1), false, true}, State: Down, Held: true}}
+		rails := []Rail{{Pair: top.pair(0, 0), State: Up}, {Path: Path{top.pair(0, 1), false, true}, State: Down, Held: true}}
 		var m Manager
 		var last, gap time.Duration
 		for now := time.Second; now < time.Minute; now += probeGap {
@@ -91,8 +91,8 @@ func TestADeadFirstRailDelaysNoOtherPort(t *testing.T) {
 func TestPairsAcrossSubnetsDisplaceNoHealthyRail(t *testing.T) {
 	top := asRDMA(between("10.0.0.1/24 10.0.1.1/24", "10.0.0.2/24 10.0.1.2/24"))
 	rails := []Rail{
-		{Path: Path{Pair: top.pair(0, 0)}, State: Up}, {Path: Path{Pair: top.pair(1, 1)}, State: Down, Held: true},
-		{Path: Path{Pair: top.pair(0, 1)}, State: Up}, {Path: Path{Pair: top.pair(1, 0)}, State: Up},
+		{Pair: top.pair(0, 0), State: Up}, {Pair: top.pair(1, 1), State: Down, Held: true},
+		{Pair: top.pair(0, 1), State: Up}, {Pair: top.pair(1, 0), State: Up},
 	}
 	m := Manager{ProbesRDMA: true}
 	for now := time.Second; now < 10*time.Second; now += time.Second {

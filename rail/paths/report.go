@@ -90,7 +90,7 @@ func Decode(b []byte) (*Survey, error) {
 	if len(m.Addresses) > maxReportAddresses || len(m.Routes) > MaxRoutes {
 		return nil, fmt.Errorf("%w: %d addresses and %d routes", errReport, len(m.Addresses), len(m.Routes))
 	}
-	s := &Survey{Serial: m.Serial, Host: Host{Routes: make(map[Pair]Route, len(m.Routes))}}
+	s := &Survey{Serial: m.Serial, Routes: make(map[Pair]Route, len(m.Routes))}
 	for _, a := range m.Addresses {
 		var subnet netip.Prefix
 		if subnet.UnmarshalText([]byte(a.Subnet)) != nil || a.PinnedPort > math.MaxUint16 {

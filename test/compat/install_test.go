@@ -16,8 +16,7 @@ import (
 
 const (
 	protoactor       = "github.com/asynkron/protoactor-go"
-	pinnedProtoactor = "v0.0.0-20240822202345-3c0e61ca19c9"
-	laterProtoactor  = "v0.0.0-20260118094027-288962e52f3f"
+	pinnedProtoactor = "v0.0.0-20260118094027-288962e52f3f"
 	publicPath       = "example.com/railyard"
 	appPassed        = "spawn ok; messages ok; JSON ok; watch ok; dead letter ok; put over two rails ok; flow control ok; grain ok;"
 )
@@ -57,12 +56,12 @@ func (u *user) sh(script string) string {
 	return run(u.t, u.dir, append(args, "bash", "-ec", script)...)
 }
 
-func (u *user) runsApp(protoactorVersion string) {
+func (u *user) runsApp() {
 	u.t.Helper()
-	require.Contains(u.t, u.sh("go list -m "+protoactor), protoactorVersion)
+	require.Contains(u.t, u.sh("go list -m "+protoactor), pinnedProtoactor)
 	out := u.sh("go run .")
 	require.Contains(u.t, out, appPassed)
-	u.t.Log(protoactorVersion, out)
+	u.t.Log(out)
 }
 
 // runsReadme runs the README's program. It changes nothing but the module's path in the imports.
@@ -73,6 +72,16 @@ func (u *user) runsReadme(modulePath string) {
 	require.NoError(u.t, os.Mkdir(filepath.Join(u.dir, "readme"), 0o700))
 	require.NoError(u.t, os.WriteFile(filepath.Join(u.dir, "readme/main.go"), []byte(program), 0o600))
 	require.Equal(u.t, "Hello, world!", u.sh("go run ./readme 2>log || cat log"))
+}
+
+// runsDurable runs the README's durable grain. That example is a module of its own, and so no part of the installed one: the user copies
+// its files, and changes nothing but the module's path in the imports.
+func (u *user) runsDurable(modulePath string) {
+	u.t.Helper()
+	out := u.sh(fmt.Sprintf(`mkdir durable; cp %q/examples/durable/*.go durable; sed -i 's|"railyard/|"%s/|' durable/*.go
+		go mod tidy; go run ./durable`, current.dir, modulePath))
+	u.t.Log(out)
+	require.Regexp(u.t, `(?s)kill -9 .*has taken over.*passed: `, out)
 }
 
 // runsDemo runs the installed CLI's demo in the long form only. The short form has run its version command.
@@ -101,15 +110,12 @@ func forgetModule(t *testing.T, path string) {
 	})
 }
 
-func TestInstallFromADirectoryWithEachProtoactor(t *testing.T) {
+func TestInstallFromADirectory(t *testing.T) {
 	t.Parallel()
 	u := newUser(t, "railyard", nil)
 	// With the checkout's real path, the build cache has its packages already.
 	u.sh(strings.ReplaceAll(documented(t, "From a directory"), "../railyard", current.dir))
-	u.runsApp(pinnedProtoactor)
-	u.sh("go get " + protoactor + "@" + laterProtoactor + "; go mod tidy")
-	u.runsApp(laterProtoactor)
-	u.sh("go test -mod=mod -vet=off railyard/internal/protoactor railyard/internal/protoactor/remoting")
+	u.runsApp()
 }
 
 func TestInstallFromGit(t *testing.T) {
@@ -120,8 +126,9 @@ func TestInstallFromGit(t *testing.T) {
 		"GIT_CONFIG_KEY_0": "url.file://" + filepath.Dir(repository(t)) + "/.insteadOf", "GIT_CONFIG_VALUE_0": "https://example.com/",
 	})
 	u.sh(documented(t, "From a git repository"))
-	u.runsApp(pinnedProtoactor)
+	u.runsApp()
 	u.runsReadme("railyard")
+	u.runsDurable("railyard")
 	u.runsDemo("go tool railyard")
 }
 
@@ -151,8 +158,9 @@ func TestInstallFromARelease(t *testing.T) {
 		"GOPROXY": "file://" + out + "/proxy," + run(t, ".", "go", "env", "GOPROXY"), "GONOSUMDB": "example.com", "GOBIN": bin,
 	})
 	u.sh(documented(t, "From a release"))
-	u.runsApp(pinnedProtoactor)
+	u.runsApp()
 	u.runsReadme(publicPath)
+	u.runsDurable(publicPath)
 	require.Contains(t, u.sh(`"$GOBIN/railyard" version`), version)
 	u.runsDemo(`"$GOBIN/railyard"`)
 }

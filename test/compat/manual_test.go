@@ -130,17 +130,22 @@ func TestInstallAndFollowTheMigrationGuide(t *testing.T) {
 	}
 }
 
+// readmeInstall returns the commands that make a module, and install Railyard in it as the README says.
+func readmeInstall(t *testing.T) string {
+	r := newReader(t, "README.md")
+	_, r.page, _ = strings.Cut(r.page, "\n## Install")
+	return "go mod init app\n" + r.blocks("sh")[0]
+}
+
 func TestInstallAndRunTheOtherPrograms(t *testing.T) {
 	r := newReader(t, "README.md")
-	install := "go mod init app\n" + r.blocks("sh")[0]
+	install := readmeInstall(t)
 	r.save(readFile(t, current.dir, "examples/minimal/main.go"))
 	require.Contains(t, r.sh(install+"go run ."), "Hello, world!")
 
 	r = newReader(t, "docs/guides/testing.md")
 	r.save(r.blocks("go")...)
-	require.Contains(t, r.sh(install+"go test -vet=off -v"), "--- PASS: Test")
-	r.save(strings.Replace(r.blocks("go")[0], "!seen[m.ID]", "true", 1))
-	require.Contains(t, r.sh("! go test -vet=off"), "--- FAIL: TestDepositCountsOnce/short_partition", "as the page promises")
+	require.Contains(t, r.sh(install+"go test -vet=off -v"), "--- PASS: TestALateCallRuns ")
 
 	r = newReader(t, "docs/guides/server.md")
 	r.save(r.blocks("go")...)
@@ -150,36 +155,42 @@ func TestInstallAndRunTheOtherPrograms(t *testing.T) {
 }
 
 func TestInstallAndTestTheGrain(t *testing.T) {
-	install := "go mod init app\n" + newReader(t, "README.md").blocks("sh")[0]
+	install := readmeInstall(t)
 	r := &reader{&user{t: t, dir: t.TempDir()}, readFile(t, current.dir, "docs/guides/grains.md")} // its ports are those of actorstest
 	snippets := "// snippets.go\npackage shop\n" +
-		`import ("context"; "fmt"; "github.com/asynkron/protoactor-go/actor"; "github.com/asynkron/protoactor-go/cluster"; ` +
-		`"railyard/actors"; "railyard/actors/grain")` + "\nfunc _(ctx context.Context, node *actors.Node, c *cluster.Cluster, request any) {\n" +
+		`import ("context"; "github.com/asynkron/protoactor-go/cluster"; "railyard/actors"; "railyard/actors/grain")` +
+		"\nfunc _(ctx context.Context, node *actors.Node, c *cluster.Cluster) {\n" +
 		strings.Join(r.blocks("golang"), "") + "_, _ = total, err\n}\n"
 	r.save(append(r.blocks("go"), snippets)...)
 	require.Contains(t, r.sh(install+"go test -vet=off -v"), "--- PASS: TestCartSurvives ")
 }
 
+func TestInstallAndRunTheDurableService(t *testing.T) {
+	install := readmeInstall(t)
+	r := &reader{&user{t: t, dir: t.TempDir()}, readFile(t, current.dir, "docs/guides/durable.md")} // its ports are not fixed
+	r.save(r.blocks("go")...)
+	require.Contains(t, r.sh(install+"go test -vet=off -v"), "--- PASS: TestShopSurvives ")
+	require.Regexp(t, `(?s)\b5 cents.*\b10 cents`, r.sh("go run . && go run ."))
+}
+
 // fragments lists the pages with Go blocks that are not whole files, the names that those assume, and the ones that they leave unused.
-// The blocks of grains.md are compiled with its program, and examples/feed checks that of publishing.md.
+// The blocks of grains.md are compiled with its program, and examples/job checks that of jobs.md.
 var fragments = map[string]struct{ language, given, results string }{
 	"docs/guides/backpressure.md": {"golang", "newPrices actor.Producer", "props"},
 	"docs/guides/calls.md":        {"golang", "err error", ""},
 	"docs/guides/peers.md":        {"golang", "cfg actors.Config", ""},
 	"docs/guides/server.md":       {"golang", "cfg actors.Config, err error", ""},
-	"docs/guides/waiting.md":      {"golang", "c actor.Context, catalog *actor.PID, item string", ""},
 	"docs/operations/security.md": {"golang", "cfg actors.Config, err error", ""},
 	"docs/rdma.md":                {"go", "system *actor.ActorSystem, secret []byte", "node, err"},
-	"docs/start/protoactor.md": {
+	"docs/internals/cluster.md": {
 		"golang", "system *actor.ActorSystem, node *actors.Node, provider cluster.ClusterProvider, kinds []*cluster.Kind", "",
 	},
 }
 
 func TestInstallAndCompileTheFragments(t *testing.T) {
 	source := `package app
-		import ("context"; "errors"; "time"; "go.uber.org/zap"; "railyard/actors"; "railyard/actors/grain"; "railyard/rail"; "railyard/rma")
+		import ("errors"; "time"; "go.uber.org/zap"; "railyard/actors"; "railyard/actors/grain"; "railyard/rail"; "railyard/rma")
 		import ("github.com/asynkron/protoactor-go/actor"; "github.com/asynkron/protoactor-go/cluster")
-		type price struct{}
 	`
 	for page, f := range fragments {
 		for _, block := range newReader(t, page).blocks(f.language) {
@@ -187,13 +198,13 @@ func TestInstallAndCompileTheFragments(t *testing.T) {
 		}
 	}
 	r := newReader(t, "README.md")
-	install, _, _ := strings.Cut(r.blocks("sh")[0], "go get -tool")
+	install, _, _ := strings.Cut(readmeInstall(t), "go get -tool")
 	r.save(source)
-	r.sh("go mod init app\n" + install + "go build")
+	r.sh(install + "go build")
 }
 
 func TestInstallAndMoveAFile(t *testing.T) {
-	r := newReader(t, "docs/guides/files.md")
+	r := newReader(t, "examples/mirror/README.md")
 	r.sh(newReader(t, "docs/operations/security.md").blocks("sh")[0])
 	require.Regexp(t, `(?s)has committed.*has committed.*identical`, r.sh(r.blocks("sh")[0]))
 }
@@ -206,8 +217,9 @@ var testedElsewhere = map[string]int{
 	"docs/start/tutorial.md": 3,
 	"docs/guides/README.md":  1, // setup.go
 	"docs/guides/server.md":  1,
-	"docs/guides/testing.md": 2,
+	"docs/guides/testing.md": 1,
 	"docs/guides/grains.md":  2,
+	"docs/guides/durable.md": 3,
 }
 
 // Every other Go file in the manual is run together with setup.go, and must print what its page shows.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -17,14 +18,31 @@ import (
 func TestUpgradeAndRollbackFailNoCall(t *testing.T) {
 	t.Parallel()
 	source := filepath.Join(current.dir, "test/compat/testdata/rolling/rolling.go")
-	for _, mode := range []string{"secret", "tls", "insecure", "cluster"} {
-		t.Run(mode, func(t *testing.T) {
+	const long, short = "=the same for old and new", "=short"
+	unchanged := func(settings string) []round { return []round{{last, settings}, {current, settings}, {last, settings}} }
+	for name, rounds := range map[string][]round{
+		"secret": unchanged("secret" + long), "tls": unchanged("tls"), "insecure": unchanged("insecure"),
+		"cluster": unchanged("cluster,secret" + long),
+		"longer-secret": {{last, "secret" + short}, {last, "secret" + short + ",accept" + long}, {current, "secret" + long + ",accept" + short},
+			{current, "secret" + long}, {last, "secret" + long + ",accept" + short}, {last, "secret" + short + ",accept" + long}},
+		"first-secret": {{last, "insecure"}, {current, "insecure,accept" + long}, {current, "secret" + long}, {last, "secret" + long},
+			{current, "secret" + long}, {current, "insecure,accept" + long}, {last, "insecure"}},
+		"cluster-first-secret": {{last, "cluster,insecure"}, {current, "cluster,insecure,accept" + long}, {current, "cluster,secret" + long},
+			{last, "cluster,secret" + long}},
+		"tls-first-secret": {{last, "tls"}, {current, "tls,accept" + long}, {current, "tls,secret" + long}, {last, "tls,secret" + long}},
+	} {
+		t.Run(name, func(t *testing.T) {
 			isolated(t, source, []*tree{current, last}, func() {
-				r := newRollout(t, mode, source)
-				for _, to := range []*tree{current, last} {
+				r := newRollout(t, source, rounds[0])
+				if strings.HasPrefix(rounds[0].settings, "cluster") {
+					r.checkSubscribers(0)
+				}
+				for _, to := range rounds[1:] {
 					for i := range r.nodes {
 						r.replace(i, to)
-						r.checkSubscribers()
+						if strings.HasPrefix(to.settings, "cluster") {
+							r.checkSubscribers(i)
+						}
 					}
 				}
 				for i := range r.nodes {
@@ -36,18 +54,23 @@ func TestUpgradeAndRollbackFailNoCall(t *testing.T) {
 	}
 }
 
+// round is what all nodes run once each has been restarted.
+type round struct {
+	tree     *tree
+	settings string // of testdata/rolling
+}
+
 // rollout is three processes of testdata/rolling under load.
 type rollout struct {
 	t                         *testing.T
-	mode, source, dir         string
+	source, dir               string
 	addresses                 []string
 	nodes                     [3]*process
-	trees                     [3]*tree
 	answered, repeated, steps int
 }
 
-func newRollout(t *testing.T, mode, source string) *rollout {
-	r := &rollout{t: t, mode: mode, source: source, dir: t.TempDir()}
+func newRollout(t *testing.T, source string, first round) *rollout {
+	r := &rollout{t: t, source: source, dir: t.TempDir()}
 	hosts := []string{"192.0.2.11", "192.0.2.52", "192.0.2.93"} // similar addresses get uneven shares of the grains
 	for _, host := range hosts {
 		run(t, ".", "ip", "address", "add", host, "dev", "lo")
@@ -61,7 +84,7 @@ func newRollout(t *testing.T, mode, source string) *rollout {
 		require.NoError(t, os.WriteFile(filepath.Join(r.dir, name), text, 0o600))
 	}
 	for i := range r.nodes {
-		r.start(i, last)
+		r.start(i, first)
 	}
 	r.askAll("ready")
 	r.askAll("load")
@@ -69,9 +92,8 @@ func newRollout(t *testing.T, mode, source string) *rollout {
 	return r
 }
 
-func (r *rollout) start(i int, tr *tree) {
-	r.trees[i] = tr
-	r.nodes[i] = start(r.t, r.dir, append([]string{tr.build(r.t, r.source), r.mode, r.addresses[i]}, r.addresses...)...)
+func (r *rollout) start(i int, as round) {
+	r.nodes[i] = start(r.t, r.dir, append([]string{as.tree.build(r.t, r.source), as.settings, r.addresses[i]}, r.addresses...)...)
 }
 
 func (r *rollout) askAll(command string) {
@@ -87,8 +109,8 @@ func (r *rollout) stopLoad(i int) {
 	r.repeated += got["repeated"]
 }
 
-// replace restarts a node with another tree's program, while the others go on calling it.
-func (r *rollout) replace(i int, to *tree) {
+// replace restarts a node with another tree's program or other settings, while the others go on calling it.
+func (r *rollout) replace(i int, to round) {
 	r.stopLoad(i)
 	require.Equal(r.t, "stopped", r.nodes[i].ask("exit"))
 	require.NoError(r.t, r.nodes[i].wait())
@@ -99,18 +121,17 @@ func (r *rollout) replace(i int, to *tree) {
 	r.steps++
 }
 
-// checkSubscribers expects each member's publications at each subscriber of this tree. Those of v0.12.0 do not survive a topic's move.
-func (r *rollout) checkSubscribers() {
-	if r.mode != "cluster" {
-		return
-	}
+// checkSubscribers has a node subscribe more grains. It expects each member's publications at each actor, and at the grains of all steps.
+func (r *rollout) checkSubscribers(node int) {
+	r.nodes[node].ask(fmt.Sprint("subscribe ", r.steps))
 	for from, publisher := range r.nodes {
 		text := fmt.Sprintf("step %d from %d", r.steps, from)
 		publisher.ask("publish " + text)
-		for i, subscriber := range r.nodes {
-			if r.trees[i] == current {
-				subscriber.ask("await " + text)
-			}
+		for _, subscriber := range r.nodes {
+			subscriber.ask("await " + text)
+		}
+		for set := range r.steps + 1 {
+			publisher.ask(fmt.Sprint("ask ", set, " ", text))
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -93,8 +94,8 @@ func (l *Lab) Heal(i int) (at time.Time, err error) {
 	undo := l.undo[i]
 	l.undo[i] = nil
 	var all []error
-	for k := len(undo) - 1; k >= 0; k-- {
-		if err := undo[k](); err != nil {
+	for _, u := range slices.Backward(undo) {
+		if err := u(); err != nil {
 			all = append(all, fmt.Errorf("lab: rail %d does not heal: %w", i, err))
 		}
 	}

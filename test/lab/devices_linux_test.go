@@ -46,9 +46,9 @@ func give(card, address string) error {
 func TestOnlyCardsThatReachTheOtherHostAreChosen(t *testing.T) {
 	l := laboratory(t, Options{Rails: 2})
 	require.NoError(t, l.Do(A, func() error {
-		bridge := &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "docker0"}}
-		port := &netlink.Veth{LinkAttrs: netlink.LinkAttrs{Name: "veth1234"}, PeerName: "veth5678"}
-		tunnel := &netlink.Tuntap{LinkAttrs: netlink.LinkAttrs{Name: "tun9"}, Mode: netlink.TUNTAP_MODE_TUN}
+		bridge := &netlink.Bridge{Name: "docker0"}
+		port := &netlink.Veth{Name: "veth1234", PeerName: "veth5678"}
+		tunnel := &netlink.Tuntap{Name: "tun9", Mode: netlink.TUNTAP_MODE_TUN}
 		for _, link := range []netlink.Link{bridge, tunnel, port} {
 			if err := errors.Join(netlink.LinkAdd(link), netlink.LinkSetUp(link)); err != nil {
 				return fmt.Errorf("%s: %w", link.Attrs().Name, err)

@@ -27,7 +27,7 @@ func NewFabric(hosts, nics int, rate uint64) (f *Fabric, err error) {
 		return nil, err
 	}
 	for nic := 0; nic < nics && err == nil; nic++ {
-		if err = f.switches.Netlink().LinkAdd(&netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: nicName(nic)}}); err == nil {
+		if err = f.switches.Netlink().LinkAdd(&netlink.Bridge{Name: nicName(nic)}); err == nil {
 			_, err = f.switches.up(nicName(nic))
 		}
 	}

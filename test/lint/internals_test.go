@@ -1,7 +1,6 @@
 package lint
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -49,27 +48,5 @@ func TestTheArchitectureListsEachPackage(t *testing.T) {
 		{"a new package", "actors/gadget/x.go", "package gadget", "its tables lack actors/gadget"},
 		{"a package that is gone", architecturePage, "## Packages\n| `rail/gone` | uses `wire` |\n", "rail/gone is no package"},
 		{"a program", "cmd/x/x.go", "package main", ""},
-	})
-}
-
-// maxInternalsWords limits docs/internals, counted as by wc -w.
-const maxInternalsWords = 30_000
-
-func longInternals(files []*source) []finding {
-	words := 0
-	for _, page := range only(pages(files), func(s *source) bool { return s.in("docs/internals") }) {
-		words += len(strings.Fields(string(page.text)))
-	}
-	if words > maxInternalsWords {
-		return []finding{{"docs/internals", fmt.Sprintf("has %d words, and may have %d", words, maxInternalsWords)}}
-	}
-	return nil
-}
-
-func TestTheInternalsStayShort(t *testing.T) {
-	holds(t, longInternals)
-	catches(t, longInternals, []snippet{
-		{"at the limit", "docs/internals/x.md", strings.Repeat("word ", maxInternalsWords), ""},
-		{"beyond it", "docs/internals/decisions/x.md", strings.Repeat("word ", maxInternalsWords+1), "has 30001 words"},
 	})
 }

@@ -47,13 +47,6 @@ func TestTheReadmeBeginsWithItsExample(t *testing.T) {
 	assert.LessOrEqual(t, strings.Count(before+block, "\n"), firstScreen)
 }
 
-// The example's tests run the statement on SQLite and PostgreSQL.
-func TestTheGuideShowsTheWalletsSQL(t *testing.T) {
-	statement := regexp.MustCompile("const saveAccount = `([^`]+)`").FindSubmatch(pageAt(t, "examples/wallet/store.go").text)
-	require.NotNil(t, statement)
-	assert.Contains(t, string(pageAt(t, "docs/guides/grains.md").text), "```sql"+string(statement[1])+"```")
-}
-
 func TestTheManualListsEveryEvent(t *testing.T) {
 	kinds := eventKinds(tree(t))
 	require.NotEmpty(t, kinds)

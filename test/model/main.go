@@ -21,6 +21,7 @@ import (
 	"railyard/test/model/internal/epoch"
 	"railyard/test/model/internal/large"
 	"railyard/test/model/internal/presence"
+	"railyard/test/model/internal/quorum"
 	"railyard/test/model/internal/recall"
 )
 
@@ -31,6 +32,7 @@ var designs = map[string]*explore.Design{
 	"credit": &credit.Design,
 	"epoch":  &epoch.Design,
 	"large":  &large.Design,
+	"quorum": &quorum.Design,
 	"recall": &recall.Design,
 }
 

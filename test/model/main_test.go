@@ -22,6 +22,8 @@ func TestRules(t *testing.T) {
 				limit = explore.Full
 			case name == "recall":
 				limit = 80_000
+			case name == "quorum": // it has many settings, and tries every partition of each state
+				limit = 10_000
 			}
 			require.Empty(t, design.Judge(limit, t.Output()))
 		})

@@ -21,8 +21,8 @@ func (m mutant) also(file, old, changed string) mutant {
 
 // Rules that random histories rarely need have unit tests instead: which answers grant a ping, the new ID after a removal, the goodbye to a
 // newcomer, the calls to lost members and to further addresses, the views since the last confirmed one, answers for an earlier view, claims
-// with leavers and without ask_each, a leaver's relays, a producer's turn and late return, an objection to a removal, the withheld
-// records, the count of records in an answer, the calls to a leaver's address, and the two wrapped actors.
+// with leavers or with members that cannot be asked, a leaver's relays, a producer's turn and late return, an objection to a removal, the
+// withheld records, the count of records in an answer, the calls to a leaver's address, and the two wrapped actors.
 var clusterMutants = []mutant{
 	// Starting a grain. A provider whose members lag behind each other tests that hardest.
 	clusterMutant("any-member-starts", "a member starts a grain that it does not own", "polling", "grain/placement.go",
@@ -37,8 +37,6 @@ var clusterMutants = []mutant{
 		"!c.askEach", "(«old» || «on»)"),
 	clusterMutant("claim-ignored", "a grain starts although another member takes itself for its owner", "polling", "grain/claims.go",
 		"claim.owner(id) == member", "«old» && !«on»"),
-	clusterMutant("stranger-ignored", "a grain starts although others have a member that cannot be asked", "", "grain/claims.go",
-		`stranger != ""`, "«old» && !«on»"),
 	clusterMutant("no-relay", "a caller with an outdated view is only refused", "polling", "grain/relay.go",
 		"err != nil && p.shouldRelay(from)", "«old» && !«on»"),
 	clusterMutant("panic-wedges-kind", "a producer that panics keeps its kind's turn", "planned", "grain/start.go",
@@ -56,7 +54,7 @@ var clusterMutants = []mutant{
 	clusterMutant("leave-untold", "the others learn of a leave only by the goodbye", "planned", "grain/placement.go",
 		"slices.ContainsFunc(v.list(), isNews)", "«old» && !«on»"),
 	clusterMutant("await-cut", "a move does not wait for the grain's Awaits", "planned", "grain/activation.go",
-		"a.move.begin(a.idleBy)", "if «on» { a.move.end() }; «old»"),
+		"a.move.begin(time.Now().Add(patience))", "if «on» { patience = 0 }; «old»"),
 	clusterMutant("await-without-quorum", "a grain waits for its Awaits when its member has no quorum", "outages", "grain/placement.go",
 		"!v.has(self) || p.life.Err() != nil", "(«old») && !«on»").
 		also("grain/activation.go", "p.claims.current.has(p.node.Address())", "(«old» || «on»)"),
@@ -80,26 +78,36 @@ var clusterMutants = []mutant{
 	moveMutant("held-only-at-first", "no call waits for the limit", "move_hold", "return untilStop", "if !«on» { «old» }"),
 	moveMutant("timeout-unseen", "a generated client's own timeout is not known", "move_hold", "terms.timeout = time.Duration(nanoseconds)",
 		"if !«on» { «old» }"),
-	moveMutant("async-passed", "AskAsync counts as a call that blocks", "move_hold", "!strings.HasSuffix(sender.Id, local.AsyncSuffix)",
-		"(«old» || «on»)"),
+	moveMutant("async-passed", "AskAsync counts as a call that blocks", "move_hold", "local.KindOf(sender.Id) == local.Call",
+		"(«old» || «on» && local.KindOf(sender.Id).IsCall())"),
 	moveMutant("no-lap", "a grain stops before its message to itself", "move", "s.laps.idle >= maxLaps", "(«old» || «on»)"),
 	moveMutant("endless-laps", "a grain that keeps sending to itself is never idle", "move", "|| enough", "«old» && !«on»"),
 	moveMutant("long-laps", "calls wait while an idle grain follows a steady backlog", "move",
 		"time.Since(m.began) > lapTime.of(m.limit.Load().Sub(m.began))", "«old» && !«on»"),
-	moveMutant("pill-cuts", "an idle timeout cuts off the Awaits", "move", "s.closed = true", "«old»; if «on» { m.end() }"),
+	moveMutant("pill-cuts", "an idle timeout cuts off the Awaits", "move", "s.closed = true", "«old»; if «on» { m.cut() }"),
 	moveMutant("served-after-stopping", "a grain takes requests while its children stop", "move", "own || m.passesStop(message)",
 		"«old» || «on» && !m.life.Stopped()"),
 	moveMutant("unreachable", "no lookup returns a busy grain", "move", "m.advance(moveLingering)", "if !«on» { «old» }"),
 	moveMutant("lookups-eager", "Get returns a grain that is about to stop", "move", "return eager ||", "«old» «on» ||"),
 	moveMutant("lookups-patient", "the lookup of a call with a short deadline waits", "move", "if m == nil || !m.is(moveLingering)",
 		"eager = eager && !«on»\n«old»"),
-	moveMutant("cut-unexplained", "the error of a call does not name the move", "move", "if !m.is(moveOverdue)", "«old» || «on»"),
+	moveMutant("cut-unexplained", "the error of a call does not name the move", "move", "if moveState(m.state.Load()) < moveOverdue", "«old» || «on»"),
 	clusterMutant("move-holder-unasked", "a new owner does not ask the old one for a busy grain", "busy", "grain/relay.go",
 		"string(holder) != p.node.Address()", "«old» && !«on»"),
 
-	// Moving a topic.
-	clusterMutant("topic-unwatched", "nobody renews a subscription", "busy", "grain/subscriptions.go",
-		"c.Watch(pidKey(m).pid())", "if !«on» { «old» }"),
+	// A moving grain's backlog, and a log that blocks.
+	clusterMutant("backlog-cut-at-limit", "a join cuts off a backlog after 9 s", "backlogs", "grain/move_backlog.go",
+		"protoactor.MailboxOf(m.life.Process()).HasDropped()", "(«old» || «on»)"),
+	clusterMutant("backlog-no-pass", "a grain stops before the jobs that it has sent itself", "backlogs", "grain/move_backlog.go",
+		"s.closed || size <= 0", "«old» || «on»"),
+	clusterMutant("backlog-awaits-cut", "the Awaits of a long backlog get no time", "backlogs", "grain/move.go",
+		"m.allow(time.Since(m.began))", "if !«on» { «old» }"),
+	clusterMutant("backlog-uncounted", "local messages that are cut off are not counted", "backlogs", "grain/move.go",
+		"m.countLocal()", "if !«on» { «old» }"),
+	clusterMutant("backlog-no-error", "Shutdown returns nil after it has cut off a backlog", "backlogs", "records.go",
+		"if l.count == total", "«old» || «on»"),
+	clusterMutant("log-unqueued", "whoever logs waits for the log's writer", "logs", "log_queue.go",
+		"l.own = loglimit.Wrap(to)", "«old»; if «on» { l.own = loglimit.Limit(to) }"),
 
 	// Ordinary busy grains, and a leave with a deadline.
 	clusterMutant("move-futures-held", "calls whose senders go on are held", "moves", "grain/move_hold.go",
@@ -107,7 +115,7 @@ var clusterMutants = []mutant{
 	clusterMutant("move-held-and-shed", "a grain that sheds has its reads held", "moves", "grain/move_hold.go",
 		"m.life.WaitLimit == 0", "(«old» || «on»)"),
 	clusterMutant("backlog-outlasts-limit", "a grain sees its limit only after its backlog", "deadlines", "grain/move.go",
-		"m.stay == nil && m.is(moveOverdue)", "«old» && !«on»"),
+		"m.stay == nil && m.mustGo()", "«old» && !«on»"),
 	clusterMutant("stuck-unfenced", "a stuck grain starts elsewhere at its member's goodbye", "deadlines", "grain/fence.go",
 		"f.grains[id.AsKey()]", "«old» && !«on»"),
 	clusterMutant("stuck-no-goodbye", "a member with a stuck grain says no goodbye", "deadlines", "grain/leave.go",
@@ -155,11 +163,17 @@ var clusterMutants = []mutant{
 
 	// Clusters that have outgrown their Quorum.
 	clusterMutant("quorum-fixed", "the quorum is only the setting", "scaling", "membership/quorum.go",
-		"return max(r.cfg.Quorum, max(listed, size)/2+1)", "if «on» { return r.cfg.Quorum }; «old»"),
-	clusterMutant("removed-uncounted", "a removal lowers the quorum", "shifts", "membership/quorum.go",
-		"p.record != nil && !p.left", "«old» && (!«on» || p.listed != nil)"),
-	clusterMutant("exited-counted", "a member whose process has ended counts toward the majority", "scaling", "membership/quorum.go",
-		"p.exited = true", "p.exited = !«on»"),
+		"return r.client || r.carries(r.voters.seats, s)", "if «on» { return true }; «old»"),
+	clusterMutant("voters-never-dropped", "a vanished host stays a voter", "hosts", "membership/ballots.go",
+		"return slices.Contains(gone, s)", "return slices.Contains(gone, s) && !«on»"),
+	clusterMutant("either-half-wins", "both halves of the voters go on", "scaling", "membership/voters.go",
+		"!slices.Contains(absent, seats[0])", "(«old» || «on»)"),
+	clusterMutant("no-half-wins", "the old members stop when as many newcomers crash", "crashes", "membership/voters.go",
+		"lead == 0 &&", "«old» !«on» &&"),
+	clusterMutant("silent-seeds-ignored", "members that start in a partition found a second cluster", "starts", "membership/quorum.go",
+		"return lead > 0 ||", "«old» «on» ||"),
+	clusterMutant("silent-voters-ignored", "newcomers outvote the voters that are cut off", "starts", "membership/quorum.go",
+		"if slices.ContainsFunc(absent, r.mayRun)", "«old» && !«on»"),
 
 	// Leases and removals.
 	clusterMutant("lease-endless", "a member keeps its grains without a quorum", "", "membership/lease.go",
@@ -169,11 +183,12 @@ var clusterMutants = []mutant{
 	clusterMutant("removed-at-verdict", "a member is removed on memberlist's word alone", "", "membership/removal.go",
 		"leaseOver := r.silentFor(now, address, longer.removeAfter())", "«old» || «on»"),
 	clusterMutant("minority-removes", "a member without a quorum removes others", "", "membership/removal.go",
-		"return leaseOver && inMajority", "if «on» { inMajority = true }; «old»"),
+		"return leaseOver && inMajority", "if «on» { return leaseOver }; «old»").
+		also("membership/removal.go", "(r.client || !slices", "(«on» || r.client || !slices"),
 	clusterMutant("goodbye-ignored", "a member that leaves is removed only as a failed one", "", "membership/lease.go",
 		"p.left = true", "p.left = !«on»"),
 	clusterMutant("waits-for-verdict", "only memberlist's verdict removes a member", "site", "membership/removal.go",
-		"|| r.allConfirm(now, address)", "«old» && !«on»"),
+		"&& r.allConfirm(now, address)", "«old» && (!«on» || !r.peers[address].alive())"),
 	clusterMutant("removed-at-timeout", "the silence before a cut counts as part of it", "cuts", "membership/membership.go",
 		"return c.Timeout * 14 / 10", "if «on» { return c.Timeout }; «old»"),
 	clusterMutant("backoff-removes", "a rail's backoff prolongs a short cut", "cuts", "membership/provider.go",

@@ -4,6 +4,13 @@ func groupMutant(name, bug, file, old, changed string) mutant {
 	return mutant{name: name, rule: "groups", bug: bug, simulator: "./test/nodes/groups", edits: []edit{{"group/" + file, old, changed}}}
 }
 
+// shapeMutant is one that the shapes of a kind must catch.
+func shapeMutant(kind, name, bug, file, old, changed string) mutant {
+	m := groupMutant(name, bug, file, old, changed)
+	m.args = []string{"--shapes", kind}
+	return m
+}
+
 var groupMutants = []mutant{
 	groupMutant("group-relay-serves-early", "a relay offers a piece that it has yet to receive", "host.go",
 		"replica.find(r.From, r.Have)", "replica.find(r.From, r.Have-map[bool]int{true: minPiece}[«on» && replica.arrived != nil])"),
@@ -21,4 +28,8 @@ var groupMutants = []mutant{
 		"r = g.relist(r, node)", "if r == nil || !«on» { «old» }"),
 	groupMutant("group-live-before-started", "a member is live while it handles Started", "host.go",
 		"h.joining != nil && h.joined", "h.joining != nil && (h.joined || «on»)"),
+	shapeMutant("line", "group-teams-span-sites", "each member of a second site fetches across its line", "plan.go",
+		"gapAt(i) && !gapAt(i+1)", "«old» && !«on»"),
+	shapeMutant("firewall", "group-unreached-source-kept", "a node waits for sources behind a firewall if it reaches another", "transfer.go",
+		"t.supply(host).left > 0 && !reached(host)", "«old» && !«on»"),
 }

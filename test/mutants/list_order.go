@@ -13,7 +13,7 @@ var orderMutants = []mutant{
 	{name: "reroute-takes-credit", rule: "13", profile: "windows", bug: "a message that goes elsewhere takes room once more",
 		edits: []edit{{channelFile, `size, weight := seg.add(&messages[i])`, `if «on» { t.s.credit.reserved += cost(len(messages[i].payload), 0) }; «old»`}}},
 	{name: "large-without-room", rule: "13", profile: "windows", bug: "a large message reserves room for its headers alone",
-		edits: []edit{{messageFile, `var out outgoing`, `if «on» && !m.System && len(m.Payload) > wire.MaxInline { s.credit.refund(uint64(len(m.Payload))) }; «old»`}}},
+		edits: []edit{{messageFile, `var out ownMessage`, `if «on» && !m.System && len(m.Payload) > wire.MaxInline { s.credit.refund(uint64(len(m.Payload))) }; «old»`}}},
 	{name: "credit-added", rule: "13", profile: "windows", bug: "a grant is added to the others, though each is a total and may come by several lanes",
 		edits: []edit{{creditFile, `c.granted = total`, `if «on» { total += c.granted }; «old»`}}},
 	{name: "held-messages-unreported", rule: "12", profile: "crashes", bug: "acknowledged messages behind an incomplete large one are forgotten by their sender",

@@ -8,6 +8,7 @@ const (
 	outboundChain        = "endpoint/flow/outbound/chain.go"
 	outboundKeep         = "endpoint/flow/outbound/keep.go"
 	outboundLobby        = "endpoint/flow/outbound/lobby.go"
+	outboundGrowth       = "endpoint/flow/outbound/growth.go"
 	outboundMessage      = "endpoint/flow/outbound/message.go"
 	outboundNotification = "endpoint/flow/outbound/notification.go"
 	outboundOrder        = "endpoint/flow/outbound/order.go"
@@ -51,7 +52,7 @@ var trafficMutants = []mutant{
 	«old»
 		}`}),
 	trafficMutant("accepted-not-copied", "churn", "delivery", "a queued message shares its sender's buffer",
-		edit{outboundMessage, `	if len(m.Payload) > wire.MaxInline`, `«old» || «on»`}),
+		edit{outboundMessage, `	if len(m.Payload) > wire.MaxInline && m.Loan == nil`, `«old» || «on»`}),
 	trafficMutant("outbox-queue-jumped", "churn", "order", "a small message passes a larger one that waits for the same actor",
 		edit{outboundAdmission, `	if o.Waiting() && o.queues`, `	if !«on» && o.Waiting() && o.queues`}),
 	trafficMutant("outbox-drops-accepted", "churn", "delivery", "queued messages are not reported when their session ends",
@@ -114,6 +115,22 @@ var trafficMutants = []mutant{
 		edit{inboundShares, `		if !tight`, `«old» || «on»`}),
 	trafficMutant("credit-never-overdue", "frozen", "progress", "credit of a frozen peer keeps out the others' large messages",
 		edit{inboundBudget, `p.dueAt != 0 && b.now >= p.dueAt`, `«old» && !«on»`}),
+	trafficMutant("overdue-credit-inflated", "sparse", "progress", "an estimate from one slow peer's earlier messages stops all others",
+		edit{inboundBudget, `			b.overdue += p.unused()`, `«old»
+			if «on» {
+				b.overdue += p.credit() - p.unused()
+			}`}),
+	trafficMutant("estimate-takes-budget", "sparse", "progress", "such an estimate withholds the whole budget until it is overdue",
+		edit{inboundBudget, `p.unused()+b.cfg.Limit/8)`, `p.unused()+map[bool]uint64{false: b.cfg.Limit / 8, true: p.credit()}[«on»])`}),
+	trafficMutant("decodes-beyond-limit", "encoded", "memory", "large messages are decoded although their actor's backlog fills the budget",
+		edit{inboundBudget, `return grown < spare`, `«old» || «on»`}),
+	trafficMutant("no-checkpoints", "checkpoints", "memory", "small messages are decoded on credit for their encoding, however they grow",
+		edit{outboundGrowth, `growth*used <= size*cost`, `«old» || «on»`}),
+	trafficMutant("checkpoint-never-due", "checkpoints", "memory", "the growth of messages that are too small for a checkpoint each is forgotten",
+		edit{outboundGrowth, `	c := m.Target.Cache`, `«old»
+	if «on» {
+		c.unchecked = 0
+	}`}),
 	trafficMutant("pause-stops-light-senders", "light", "progress", "a pause also holds back a sender without a backlog",
 		edit{inboundPause, `func (b *Budget) allowance(a Holder) uint64 {`, `«old»
 	if «on» {

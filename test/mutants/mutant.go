@@ -36,5 +36,5 @@ func mutants() []mutant {
 		countMutants, retireMutants, orderMutants, cancelMutants, memoryMutants, getMutants, healthMutants,
 		latenessMutants, oneSidedMutants, epochMutants, sumMutants, vectorMutants, faultMutants, steeringMutants, railsetMutants,
 		outcomeMutants, probationMutants, trafficMutants, groupMutants, recallMutants, silenceMutants, sharingMutants, clusterMutants,
-		hostMutants)
+		hostMutants, topicMutants, durableMutants)
 }

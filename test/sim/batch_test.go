@@ -108,7 +108,7 @@ func TestTooLittleIsSaid(t *testing.T) {
 }
 
 func TestTheTableHasEveryCounter(t *testing.T) {
-	sum := tally{Counts: Counts{Seeds: 2, Messages: 5, Faults: 7, Resets: 3}}
+	sum := tally{Seeds: 2, Messages: 5, Faults: 7, Resets: 3}
 	sum.had[FaultReset] = 1
 	var out bytes.Buffer
 	sum.print(&out, time.Second)

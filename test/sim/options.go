@@ -82,7 +82,8 @@ type Load struct {
 	RegionSize          int
 	Cancel, Abandon     float64 // chance for each operation
 	Fence, Notify, Evil float64
-	NotifyTargets       bool // notifications go to the targets of messages
+	Checkpoints         float64 // the part of the small messages that are checkpoints
+	NotifyTargets       bool    // notifications go to the targets of messages
 	System              float64
 	RevokeEvery         time.Duration // 0: never
 	Consume             time.Duration // how long a message stays in its mailbox

@@ -67,6 +67,17 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
+func TestCheckpointsKeepThePromisesOfMessages(t *testing.T) {
+	testenv.SkipBelow(t, testenv.Merge)
+	t.Parallel()
+	var recipes []recipe
+	for seed := uint64(1); seed <= 10; seed++ {
+		recipes = append(recipes, recipe{seed: seed, profile: "checkpoints", faults: allFaults})
+	}
+	sum := holds(t, recipes)
+	require.Greater(t, sum.Decoded, sum.Large)
+}
+
 // TestSameSeedSameWorld: a seed replays its world event by event, and another seed is another world.
 func TestSameSeedSameWorld(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -79,19 +80,20 @@ func (e Ending) String() string {
 type asked struct{ *work }
 
 func (k asked) String() string {
-	text := k.work.String()
+	var text strings.Builder
+	text.WriteString(k.work.String())
 	if k.area != nil {
-		text += fmt.Sprintf(": %d bytes, region %d from %d", k.n, k.op.Region, k.op.Offset)
+		fmt.Fprintf(&text, ": %d bytes, region %d from %d", k.n, k.op.Region, k.op.Offset)
 	}
 	for _, mark := range []struct {
 		on   bool
 		word string
 	}{{k.op.Fence, ", fenced"}, {k.notify, ", with a notification"}, {k.evil != nil, ", to be refused"}} {
 		if mark.on {
-			text += mark.word
+			text.WriteString(mark.word)
 		}
 	}
-	return text
+	return text.String()
 }
 
 // verdict is what an application hears of its operation.

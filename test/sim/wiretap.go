@@ -147,7 +147,7 @@ func (t *traffic) hasOp(k *work) bool {
 }
 
 func (t *traffic) hasMessage(m *sentMessage) bool {
-	if m.size > wire.MaxInline {
+	if m.size > wire.MaxInline || m.checkpoint {
 		return t.large[uint64(m.size)]
 	}
 	return t.messages[m.id]

@@ -3,7 +3,7 @@ package feature
 import "railyard/wire"
 
 // A connection has checksums if both its challenge and its hello have wire.FeatureChecksums. These functions set that bit so that the wish
-// of one end is enough. A node of v0.12.0 sets it only at its own wish, and ignores the mark.
+// of one end is enough.
 
 // OfferChecksums adds to a challenge that the acceptor can use checksums, and whether it wants them.
 func OfferChecksums(c *wire.Challenge, wanted bool) {

@@ -25,8 +25,7 @@ const (
 	Sharing Set = 1 << 57
 )
 
-// releaseMark is in every challenge and hello, and never part of an agreement. The three releases before this one lack it, and offer the
-// same features as each other, so only this mark lets the next release refuse them.
+// releaseMark is in every challenge and hello, and never part of an agreement. Releases before v0.13.0 lack it, and are refused.
 const releaseMark Set = 1 << 28
 
 // These are bits of a challenge's features, and never part of an agreement.
@@ -35,6 +34,7 @@ const (
 	startingMark  Set = 1 << 31 // see MarkStarting
 	leavingMark   Set = 1 << 36 // see MarkLeaving
 	flushingMark  Set = 1 << 37 // see MarkFlushing
+	secretMark    Set = 1 << 58 // see MarkSecret
 )
 
 // known lists all features. Bit 46 has been used too.

@@ -2,20 +2,16 @@ package feature
 
 import "railyard/wire"
 
-// marker ends both nonces. Nodes of v0.12.0 take a peer without it for one that has no features. 24 random bytes remain.
-const marker = "RYOFFER1"
-
 // Protocol is a version and a feature set: a node's offer, or what two nodes agreed on.
 type Protocol struct {
 	Version  uint32
 	Features Set
 }
 
-// Challenge writes the acceptor's offer into a challenge whose nonce has been drawn.
+// Challenge writes the acceptor's offer into a challenge.
 func (p Protocol) Challenge(c *wire.Challenge) {
 	c.Version = p.Version
 	c.Features |= uint64(p.Features | releaseMark)
-	mark(c.GetNonce())
 }
 
 // MarkLeaving adds to a challenge that the acceptor is shutting down.
@@ -34,17 +30,22 @@ func MarkFlushing(c *wire.Challenge) {
 // IsFlushing reports whether a challenge has that mark.
 func IsFlushing(c *wire.Challenge) bool { return Set(c.GetFeatures()).Has(flushingMark) }
 
+// MarkSecret adds to a challenge that the acceptor admits only dialers that prove a secret.
+func MarkSecret(c *wire.Challenge) { c.Features |= uint64(secretMark) }
+
+// HasSecret reports whether a challenge has that mark.
+func HasSecret(c *wire.Challenge) bool { return Set(c.GetFeatures()).Has(secretMark) }
+
 // MarkStarting adds to a challenge that the acceptor's application is not ready.
 func MarkStarting(c *wire.Challenge) { c.Features |= uint64(startingMark) }
 
 // IsStarting reports whether a challenge has that mark.
 func IsStarting(c *wire.Challenge) bool { return Set(c.GetFeatures()).Has(startingMark) }
 
-// Hello writes the dialer's offer into a hello whose nonce has been drawn. It steps down to the acceptor's version.
+// Hello writes the dialer's offer into a hello. It steps down to the acceptor's version.
 func (p Protocol) Hello(c *wire.Challenge, h *wire.Hello) {
 	h.Version = min(p.Version, c.GetVersion())
 	h.Features |= uint64(p.Features | releaseMark)
-	mark(h.GetNonce())
 }
 
 // Agree returns the result of a handshake.
@@ -54,11 +55,11 @@ func Agree(c *wire.Challenge, h *wire.Hello) Protocol {
 
 // Lacking returns why a peer with these bits in its handshake must be refused, or "". who names it.
 func Lacking(who string, bits uint64) string {
-	missing := Required() &^ Set(bits)
-	if missing == 0 {
-		return ""
+	if !Set(bits).Has(releaseMark) {
+		return who + " runs a release before v0.13.0: upgrade it to that one first"
 	}
-	return who + " lacks required wire features (upgrade it to v0.12.0 first, and clear its Config.DisableFeatures): " + missing.String()
+	if missing := Required() &^ Set(bits); missing != 0 {
+		return who + " lacks required wire features: " + missing.String()
+	}
+	return ""
 }
-
-func mark(nonce []byte) { copy(nonce[len(nonce)-len(marker):], marker) }

@@ -46,6 +46,7 @@ func Load(paths Paths) (*tls.Config, error) {
 		// A dialer's RootCAs cannot change, so verifyServer does the check that this turns off, with the current CAs.
 		InsecureSkipVerify: true,
 		VerifyConnection:   f.verifyServer,
+		UnwrapSession:      f.unwrapSession,
 	}, nil
 }
 
@@ -208,12 +209,21 @@ func (f *files) clientCertificate(request *tls.CertificateRequestInfo) (*tls.Cer
 
 // verifyServer is a dialer's check that its peer's certificate comes from a current CA. The handshake checks the name.
 func (f *files) verifyServer(state tls.ConnectionState) error {
-	if len(state.PeerCertificates) == 0 {
-		return errors.New("peer presented no certificate")
-	}
-	_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{
-		Roots: f.current().roots, Intermediates: poolOf(state.PeerCertificates[1:]),
-		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
-	})
+	_, err := f.verify(state)
 	return err
+}
+
+// verify returns the chains from the peer's certificate to a current CA. The certificate must be a server's, unless the state has verified
+// chains, which show that its usage has been checked.
+func (f *files) verify(state tls.ConnectionState) ([][]*x509.Certificate, error) {
+	if len(state.PeerCertificates) == 0 {
+		return nil, errors.New("peer presented no certificate")
+	}
+	usage := x509.ExtKeyUsageServerAuth
+	if len(state.VerifiedChains) > 0 {
+		usage = x509.ExtKeyUsageAny
+	}
+	return state.PeerCertificates[0].Verify(x509.VerifyOptions{
+		Roots: f.current().roots, Intermediates: poolOf(state.PeerCertificates[1:]), KeyUsages: []x509.ExtKeyUsage{usage},
+	})
 }

@@ -4,4 +4,4 @@
 package clusterpb
 
 //go:generate go build -o ../../../bin/protoc-gen-go google.golang.org/protobuf/cmd/protoc-gen-go
-//go:generate protoc -I../../.. --plugin=protoc-gen-go=../../../bin/protoc-gen-go --go_out=../../.. --go_opt=module=railyard actors/internal/clusterpb/cluster.proto
+//go:generate protoc -I../../.. --plugin=protoc-gen-go=../../../bin/protoc-gen-go --go_out=../../.. --go_opt=module=railyard actors/internal/clusterpb/cluster.proto actors/internal/clusterpb/topic.proto

@@ -106,8 +106,13 @@ func (c *Codec) Choose(message any, header actor.ReadonlyMessageHeader, system b
 		}
 	}
 	switch message.(type) {
-	case proto.Message, remote.RootSerializable, nil:
+	case remote.RootSerializable, nil:
 		return nil, nil
+	case proto.Message:
+		t := reflect.TypeOf(message)
+		if w := wrappers.of(t); !w.wraps || w.lost == "" && c.json.names[t] == "" {
+			return nil, nil
+		}
 	}
 	first := -1
 	if err := callback.Run(c.system, "Serializer.TypeName", func() {
@@ -146,6 +151,10 @@ func (c *Codec) AsProtobuf(message any) (proto.Message, error) {
 	case remote.RootSerializable:
 		return c.transportOf(m)
 	case proto.Message:
+		if lost := wrappers.of(reflect.TypeOf(m)).lost; lost != "" {
+			return nil, cause.Reword(ErrNotProtobuf, "message type %T has the field %s beside the protobuf message that it embeds: %v",
+				m, lost, ErrNotProtobuf)
+		}
 		return m, nil
 	case nil:
 		return nil, ErrNilMessage
@@ -156,8 +165,7 @@ func (c *Codec) AsProtobuf(message any) (proto.Message, error) {
 
 // Encodable reports whether a message is of a type that can be encoded.
 func (c *Codec) Encodable(message any) bool {
-	switch message.(type) {
-	case remote.RootSerializable, proto.Message:
+	if _, root := message.(remote.RootSerializable); root || isProtobuf(message) {
 		return true
 	}
 	s, _ := c.Choose(message, nil, false) // there is none after an error

@@ -6,7 +6,6 @@ import (
 	"reflect"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"github.com/asynkron/protoactor-go/remote"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -16,7 +15,8 @@ import (
 // Copy returns a message for a local receiver that does not change when its sender reuses the original, as if it had crossed the network.
 // It returns a message as it is if no serializer knows its type, since that may be meant to share memory.
 //
-// The copy shares what is not data: PIDs, errors, handles, values with a lock, fields tagged json:"-", and unexported pointers.
+// The copy shares what is not data: PIDs, errors, values with a lock, fields tagged json:"-", and the handles and unexported pointers that
+// the message's encoding leaves out.
 func (c *Codec) Copy(message any) (any, error) {
 	switch m := message.(type) {
 	case nil, error:
@@ -30,16 +30,11 @@ func (c *Codec) Copy(message any) (any, error) {
 		if clone, ok := cloneProtobuf(m); ok {
 			return clone, nil
 		}
-	case remote.RootSerializable:
-	default:
-		if !layouts.of(reflect.TypeOf(message)).mutable {
-			return message, nil
-		}
-		if s, err := c.Choose(message, nil, false); s == nil {
-			return message, err
-		}
 	}
-	return new(copier).copyOf(reflect.ValueOf(message), true).Interface(), nil
+	if !layouts.of(reflect.TypeOf(message)).mutable {
+		return message, nil
+	}
+	return c.copyData(message)
 }
 
 // cloneProtobuf reports false for a type that only embeds a protobuf message.
@@ -98,12 +93,18 @@ func sharePIDs(clone, original protoreflect.Message) {
 }
 
 // copier copies one message. It copies what several references share only once, so it also ends at a cycle.
-type copier struct{ copies map[reference]reflect.Value }
+type copier struct {
+	copies map[reference]reflect.Value
+	// unsure is set once it has shared a pointer of which only an encoding can tell whether it leads to data.
+	unsure bool
+	// json, if not nil, copies the values that have both such a pointer and their own methods for JSON.
+	json *Codec
+	err  error // the first of json
+}
 
 // copyOf returns a deep copy. v must not be from an unexported field. root marks the message itself, which is no handle.
 func (c *copier) copyOf(v reflect.Value, root bool) reflect.Value {
-	result := reflect.New(v.Type()).Elem()
-	result.Set(v)
+	result := addressable(v)
 	if root && v.Kind() == reflect.Pointer && !v.IsNil() {
 		c.detachPointer(result)
 	} else {
@@ -118,11 +119,15 @@ func (c *copier) detach(v reflect.Value, public bool) {
 	if !l.mutable {
 		return
 	}
+	if c.json != nil && public && codings.of(v.Type()).paired() {
+		c.detachEncoded(v)
+		return
+	}
 	switch kind := v.Kind(); {
 	case kind == reflect.Struct:
 		for _, f := range l.fields {
-			if value := v.Field(f.index); !f.excluded {
-				c.detach(reflect.NewAt(value.Type(), value.Addr().UnsafePointer()).Elem(), public && f.public)
+			if !f.excluded {
+				c.detach(fieldOf(v, f.index), public && f.public)
 			}
 		}
 	case kind == reflect.Array:
@@ -132,10 +137,12 @@ func (c *copier) detach(v reflect.Value, public bool) {
 		c.detachSlice(v, public)
 	case kind == reflect.Map:
 		c.detachMap(v, public)
-	case !public || v.Type().Implements(errorType):
+	case isShared(v):
+	case !public || kind == reflect.Pointer && layouts.of(v.Type().Elem()).opaque:
+		c.unsure = true
 	case kind == reflect.Interface:
 		v.Set(c.copyOf(v.Elem(), false))
-	case !layouts.of(v.Type().Elem()).opaque:
+	default:
 		c.detachPointer(v)
 	}
 }

@@ -4,11 +4,13 @@ import (
 	"math/bits"
 	"math/rand/v2"
 	"reflect"
+	"strings"
 	"sync/atomic"
 	"unsafe"
 
 	"google.golang.org/protobuf/proto"
 
+	"railyard/endpoint/session"
 	"railyard/internal/base/mem"
 )
 
@@ -18,55 +20,94 @@ const (
 	sampleBytes = 1 << sampleBits
 )
 
+// A decoder may look values up instead of allocating them. Those take no memory, and a second decoding of the message refers to the same
+// ones. That is tried if a message seems to take more than plainGrowth times its encoding, and over twice what its type has been proven to.
+// So a decoder that only allocates runs twice for a few messages in the life of a process.
+const (
+	plainGrowth = 8
+	plainStruct = 256 // added to the size of each encoding
+)
+
 // Meter estimates the heap memory of decoded messages. The zero value is ready for use, by one goroutine.
 type Meter struct {
 	last    reflect.Type
 	samples *samples // of last
 }
 
-// samples holds what one type's messages take for each KiB of their encoding, by the binary logarithm of that. 0 means unknown.
-type samples [sampleBits + 1]atomic.Uint64
+// samples is what has been measured of one type.
+type samples struct {
+	// perKiB holds what its messages take for each KiB of their encoding, by the binary logarithm of that. 0 means unknown.
+	perKiB [sampleBits + 1]atomic.Uint64
+	// proven holds the highest growth that a second decoding has confirmed, by the same logarithm.
+	proven [32]atomic.Uint64
+}
 
 var samplesByType = perType[*samples]{compute: func(reflect.Type) *samples { return new(samples) }}
 
-// Heap returns the memory of a message that was decoded from that many bytes, and that no actor has yet.
-func (m *Meter) Heap(message any, encoded int) uint64 {
-	if plain, ok := message.([]byte); ok { // a serializer may have decompressed it
-		return mem.Allocated(len(plain))
-	}
-	if encoded >= sampleBytes {
-		return measure(message)
-	}
+// Heap returns the memory of a message that c has decoded from d, and that no actor has yet. It may decode d again.
+func (m *Meter) Heap(c *Codec, message any, d *session.Delivery) uint64 {
 	if t := reflect.TypeOf(message); t != m.last {
 		m.last, m.samples = t, samplesByType.of(t)
 	}
-	size, sample := uint64(max(encoded, 1)), &m.samples[bits.Len(uint(encoded))]
+	encoded := len(d.Payload)
+	if plain, ok := message.([]byte); ok && len(plain) <= encoded {
+		return mem.Allocated(len(plain))
+	} else if ok || encoded >= sampleBytes { // a serializer may have decompressed the bytes
+		return m.measure(c, message, d)
+	}
+	size, sample := uint64(max(encoded, 1)), &m.samples.perKiB[bits.Len(uint(encoded))]
 	known := sample.Load()
 	if known != 0 && rand.Uint64()%sampleBytes >= size { //nolint:gosec // a fixed period could keep missing one kind of message
 		return known * size >> 10
 	}
-	heap := measure(message)
-	factor := heap<<10/size + 1
-	sample.Store(max(factor, (7*known+factor)/8)) // it rises at once, since too low an estimate breaks the limit
+	heap := m.measure(c, message, d)
+	addSample(sample, heap, size)
 	return heap
 }
 
-func measure(message any) uint64 {
+// addSample updates and returns what messages take for each KiB. That rises at once, since too low an estimate breaks the limit.
+func addSample(perKiB *atomic.Uint64, heap, size uint64) uint64 {
+	factor := heap<<10/size + 1
+	factor = max(factor, (7*perKiB.Load()+factor)/8)
+	perKiB.Store(factor)
+	return factor
+}
+
+func (m *Meter) measure(c *Codec, message any, d *session.Delivery) uint64 {
 	var s scale
-	if _, tree := message.(proto.Message); !tree {
-		s.seen = make(map[reference]struct{})
+	if _, tree := message.(proto.Message); tree && !strings.Contains(d.Type.S, nameEnd) {
+		return s.message(message)
 	}
-	v := reflect.ValueOf(message)
-	if v.Kind() == reflect.Pointer && !v.IsNil() { // the message is the node's alone, even if it has a lock
-		return s.object(v.Elem())
+	s.seen = make(map[reference]struct{})
+	heap, size := s.message(message), uint64(len(d.Payload)+plainStruct)
+	proven := &m.samples.proven[min(bits.Len(uint(len(d.Payload))), len(m.samples.proven)-1)]
+	if heap <= size*max(plainGrowth, 2*proven.Load()) {
+		return heap
 	}
-	return s.object(v)
+	if second, err := c.Decode(d.Type.S, d.Payload, false); err == nil { // the first may have overwritten its payload
+		heap = min(heap, s.message(second))
+	}
+	proven.Store(max(proven.Load(), heap/size))
+	return heap
 }
 
 // scale adds up the memory of one message. It leaves out what unexported pointers refer to, and values with a lock, since a custom
 // decoder may share those among messages.
 type scale struct {
 	seen map[reference]struct{} // nil if nothing can be reached twice
+}
+
+// message returns the memory of a message, less what the scale has seen before.
+func (s *scale) message(message any) uint64 {
+	v := reflect.ValueOf(message)
+	switch {
+	case v.Kind() != reflect.Pointer || v.IsNil():
+		return s.object(v)
+	case s.isNew(v): // the message is the node's alone, even if it has a lock
+		return s.object(v.Elem())
+	default:
+		return 0
+	}
 }
 
 // object returns the memory of a value that is allocated by itself, and of all that it refers to.
@@ -78,7 +119,9 @@ func (s *scale) object(v reflect.Value) uint64 {
 func (s *scale) behind(v reflect.Value, public bool) (heap uint64) {
 	switch v.Kind() {
 	case reflect.String:
-		return mem.Allocated(v.Len())
+		if v.Len() < plainStruct || s.isNew(v) { // short ones are not worth an entry
+			return mem.Allocated(v.Len())
+		}
 	case reflect.Struct:
 		for _, f := range layouts.of(v.Type()).fields {
 			heap += s.behind(v.Field(f.index), public && f.public && !f.excluded)
@@ -133,12 +176,17 @@ const (
 	mapGroup  = 8
 )
 
-func (s *scale) entries(v reflect.Value, public bool) uint64 {
+// mapTable returns the memory of a map, without what its entries refer to.
+func mapTable(v reflect.Value) uint64 {
 	t, slots := v.Type(), mapGroup
 	for v.Len() > mapGroup && slots/8*7 < v.Len() {
 		slots *= 2
 	}
-	heap := mapHeader + mem.Allocated(min(v.Len(), 1)*slots*int(t.Key().Size()+t.Elem().Size()+1))
+	return mapHeader + mem.Allocated(min(v.Len(), 1)*slots*int(t.Key().Size()+t.Elem().Size()+1))
+}
+
+func (s *scale) entries(v reflect.Value, public bool) uint64 {
+	t, heap := v.Type(), mapTable(v)
 	if public && (layouts.of(t.Key()).refers || layouts.of(t.Elem()).refers) {
 		key, value := reflect.New(t.Key()).Elem(), reflect.New(t.Elem()).Elem()
 		for entry := writable(v).MapRange(); entry.Next(); {

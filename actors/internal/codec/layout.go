@@ -2,10 +2,10 @@ package codec
 
 import (
 	"reflect"
+	"time"
 	"unsafe"
 
 	"github.com/asynkron/protoactor-go/actor"
-	"google.golang.org/protobuf/proto"
 )
 
 // layout is what copying and measuring need to know of a Go type.
@@ -26,6 +26,8 @@ type field struct {
 	public bool
 	// excluded marks a field that is tagged json:"-".
 	excluded bool
+	// encoded marks a field that protobuf and JSON read.
+	encoded bool
 }
 
 var layouts = perType[*layout]{compute: layoutOf}
@@ -48,21 +50,26 @@ func layoutOf(t reflect.Type) *layout {
 }
 
 func structLayout(t reflect.Type) *layout {
-	l := &layout{locked: isLock(t), opaque: !encodesItself(t)}
-	generated := reflect.PointerTo(t).Implements(reflect.TypeFor[proto.Message]())
+	generated := isGenerated(t)
+	if t == reflect.TypeFor[time.Time]() || t.PkgPath() == "unique" { // what these point to never changes
+		return &layout{refers: true}
+	}
+	l := &layout{locked: isLock(t), opaque: !codings.of(t).hasMethods() && !generated}
 	for f := range t.Fields() {
 		inner := layoutOf(f.Type)
 		public := f.IsExported() || f.Anonymous || f.Tag.Get("protobuf") != "" || f.Tag.Get("protobuf_oneof") != ""
 		l.locked, l.opaque = l.locked || inner.locked, l.opaque && !public
 		if inner.refers && (public || !generated || f.Type.Kind() == reflect.Slice) { // the rest is protobuf's own state
 			l.refers, l.mutable = true, l.mutable || inner.mutable
-			l.fields = append(l.fields, field{index: f.Index[0], public: public, excluded: f.Tag.Get("json") == "-"})
+			excluded := f.Tag.Get("json") == "-"
+			l.fields = append(l.fields, field{index: f.Index[0], public: public, excluded: excluded,
+				encoded: public && !excluded && (generated || isVisible(f))})
 		}
 	}
 	return l
 }
 
-// reference identifies what a pointer, map or slice refers to.
+// reference identifies what a pointer, map, slice or string refers to.
 type reference struct {
 	to     unsafe.Pointer
 	length int
@@ -71,7 +78,7 @@ type reference struct {
 
 func referenceOf(v reflect.Value) reference {
 	r := reference{to: v.UnsafePointer(), typ: v.Type()}
-	if v.Kind() == reflect.Slice {
+	if v.Kind() == reflect.Slice || v.Kind() == reflect.String {
 		r.length = v.Len()
 	}
 	return r

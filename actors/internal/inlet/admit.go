@@ -15,7 +15,7 @@ func (t *Table) Admit(from *endpoint.Endpoint, of []*session.Delivery, messages 
 	a := t.account(from, target)
 	l := t.lockInlet(a, target.S)
 	to, due := l.to, l.take(a, of, decoded)
-	l.origins.add(a.in.address, messages, t.node.IsFuture)
+	l.origins.add(a.in.address, messages, t.node.IsRequest)
 	var done refunds
 	if !to.prompt {
 		for i, d := range of {

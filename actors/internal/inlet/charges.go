@@ -21,11 +21,12 @@ func (c *charge) absorb(later *charge) {
 
 // charges is a queue of the charges of messages that are processed in order.
 //
-// Invariant: count and memory are sums over all.
+// Invariant: count, size and memory are sums over all.
 type charges struct {
 	list   []charge // from first on, oldest first
 	first  int
 	count  int
+	size   uint64
 	memory uint64
 }
 
@@ -34,6 +35,7 @@ func (q *charges) all() []charge { return q.list[q.first:] }
 // push appends a charge, and reports whether it has begun a new one behind others.
 func (q *charges) push(c *charge) (behind bool) {
 	q.count += c.count
+	q.size += c.size
 	q.memory += c.memory
 	behind = len(q.list) > q.first
 	if behind {
@@ -53,6 +55,7 @@ func (q *charges) pop(keep int) (c charge, ok bool) {
 	}
 	c, q.list[q.first] = q.list[q.first], charge{}
 	q.count -= c.count
+	q.size -= c.size
 	q.memory -= c.memory
 	q.first++
 	if q.first == len(q.list) || q.first >= 1024 && 2*q.first >= len(q.list) {

@@ -28,6 +28,8 @@ type governor struct {
 	began time.Time
 	// departed is the memory of unprocessed messages from ended sessions.
 	departed atomic.Int64
+	logs     atomic.Int64 // see Hold
+	decoding decoding
 
 	short atomic.Bool // see inbound.Budget.Short
 	due   atomic.Bool // a goroutine is about to plan
@@ -60,6 +62,16 @@ func (t *Table) Join(e *endpoint.Endpoint) (window uint64) {
 	t.inflows.Store(e, in)
 	return window
 }
+
+// Hold counts memory of the topics' logs in the budget. Each MiB more or less causes a plan, as does their end.
+func (t *Table) Hold(bytes int64) {
+	if now := t.governor.logs.Add(bytes); now>>20 != (now-bytes)>>20 || now == 0 && t.governor.short.Load() {
+		t.planSoon()
+	}
+}
+
+// Logs returns the sum of Hold.
+func (t *Table) Logs() uint64 { return load(&t.governor.logs) }
 
 // Up records that an endpoint's handshake has finished.
 func (t *Table) Up(e *endpoint.Endpoint) { t.update(e, func(*inbound.Budget, *inbound.Peer) {}) }
@@ -154,11 +166,13 @@ func (t *Table) plan() {
 	var peers int
 	t.noteSilence()
 	t.WithBudget(func(b *inbound.Budget) {
+		grown := g.decoding.grown.Load() // first, so that nothing is missed
 		g.sample()
 		peers = len(g.members)
-		usage.Departed = load(&g.departed)
+		usage.Departed = load(&g.departed) + load(&g.logs)
 		before = b.Paused()
 		orders = b.Plan(time.Since(g.began), usage)
+		g.decoding.planned(b.Spare(), grown)
 		paused, short, waiting, reclaiming = b.Paused(), b.Short(), b.Waiting() > 0, b.Reclaiming()
 		for _, o := range orders {
 			links = append(links, g.members[o.To].link.Load())

@@ -68,6 +68,9 @@ func (l *Inlet) take(a *account, run []*session.Delivery, decoded []uint64) (due
 		c.size = uint64(len(d.Payload) + len(d.Headers) + session.MessageOverhead)
 		growth := growthOf(d, decoded[i])
 		c.memory, grown = heapSize(d)+growth, grown+growth
+		if growth > 0 && d.Owned {
+			l.table.governor.decoding.grown.Add(growth)
+		}
 		due = l.recent.push(&c) || due
 		total.size, total.memory = total.size+c.size, total.memory+c.memory
 		d.Cost = 0
@@ -104,7 +107,7 @@ func (l *Inlet) queues() []*charges {
 // charged returns the sums of all queues. Called with the lock held.
 func (l *Inlet) charged() (sum charges) {
 	for _, q := range l.queues() {
-		sum.count, sum.memory = sum.count+q.count, sum.memory+q.memory
+		sum.count, sum.size, sum.memory = sum.count+q.count, sum.size+q.size, sum.memory+q.memory
 	}
 	return sum
 }

@@ -37,13 +37,13 @@ func identityOf(message any) uintptr {
 }
 
 // add records messages from the peer with that address, before they are posted.
-func (o *origins) add(peer *string, messages []any, isFuture func(id string) bool) {
+func (o *origins) add(peer *string, messages []any, isRequest func(id string) bool) {
 	if o.list == nil {
 		o.list = o.inline[:0]
 	}
 	for _, m := range messages {
 		switch sender := actor.UnwrapEnvelopeSender(m); {
-		case sender == nil || !isFuture(sender.Id):
+		case sender == nil || !isRequest(sender.Id):
 			o.list = append(o.list, origin{identityOf(m), peer})
 		case len(o.list) > 0:
 			o.list = append(o.list, origin{})

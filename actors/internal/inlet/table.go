@@ -24,8 +24,8 @@ type Node struct {
 	// LocalID translates the id that a peer uses, and PublicID is its inverse. IsLocal reports whether an address is this node's.
 	LocalID, PublicID func(id string) string
 	IsLocal           func(address string) bool
-	// IsFuture reports whether an id is that of a call or a future.
-	IsFuture func(id string) bool
+	// IsRequest reports whether an id is that of a call or a future.
+	IsRequest func(id string) bool
 	// Ask sends a request to a local process and waits for the reply.
 	Ask func(context.Context, *actor.PID, any) (any, error)
 	// Blame reports a panic and refuses the messages that caused it.
@@ -48,8 +48,9 @@ type Node struct {
 // NewTable returns an empty table.
 func NewTable(node *Node, cfg inbound.Config) *Table {
 	budget := inbound.NewBudget(cfg)
-	return &Table{node: node, wake: make(chan struct{}, 1), heavyFrom: budget.HeavyFrom(),
-		governor: governor{began: time.Now(), budget: budget, members: make(map[*inbound.Peer]*inflow)}}
+	return &Table{node: node, wake: make(chan struct{}, 1), heavyFrom: budget.HeavyFrom(), governor: governor{
+		began: time.Now(), budget: budget, members: make(map[*inbound.Peer]*inflow), decoding: decoding{spare: budget.Spare()},
+	}}
 }
 
 // Table is the node's table of inlets. While it has any, a goroutine returns the credit of processed messages and retires inlets.

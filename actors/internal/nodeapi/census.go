@@ -12,11 +12,12 @@ import (
 
 // Census keeps the lists of members and grains for the node's snapshots. It is safe for concurrent use.
 type Census struct {
-	mu      sync.Mutex
-	members map[string]*member // by ID
-	kinds   []*Kind
-	outside snapshot.Member
-	failed  []snapshot.Member
+	mu                    sync.Mutex
+	members               map[string]*member // by ID
+	kinds                 []*Kind
+	outside               snapshot.Member
+	failed                []snapshot.Member
+	voters, missingVoters []string
 	// lastSilence is the latest time at which a member was found silent or stranded.
 	lastSilence time.Time
 }
@@ -35,6 +36,8 @@ type Roll struct {
 	// Outside is this member while it has no quorum, and so is missing from its own view. Its Since is ignored.
 	Outside snapshot.Member
 	Failed  []snapshot.Member
+	// Voters and MissingVoters are those of snapshot.Node.
+	Voters, MissingVoters []string
 }
 
 // Kind counts this member's grains of one kind.
@@ -88,6 +91,14 @@ func (c *Census) SetRoll(r Roll) {
 		c.outside.Since = now
 	}
 	c.failed = r.Failed
+	c.voters, c.missingVoters = r.Voters, r.MissingVoters
+}
+
+// Voters returns the addresses of the voters, and of those that do not answer.
+func (c *Census) Voters() (all, missing []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return append(all, c.voters...), append(missing, c.missingVoters...)
 }
 
 // Failed returns the members that have failed and not been replaced.

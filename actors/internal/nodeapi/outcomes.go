@@ -33,6 +33,8 @@ const (
 
 // Outcomes counts a node's calls. It is safe for concurrent use.
 type Outcomes struct {
+	Failed FailedCalls
+
 	plain tally
 	// kinds is replaced under mu, and never changed.
 	kinds atomic.Pointer[map[string]*tally]
@@ -42,11 +44,16 @@ type Outcomes struct {
 
 type tally [Canceled + 1]atomic.Uint64
 
-// Count records a call to a PID.
+// Count records a call to a PID. It leaves Failed to its caller.
 func (o *Outcomes) Count(outcome Outcome) { o.plain[outcome].Add(1) }
 
 // CountGrain records a call to a grain, with all its attempts.
-func (o *Outcomes) CountGrain(kind string, outcome Outcome) { o.of(kind)[outcome].Add(1) }
+func (o *Outcomes) CountGrain(kind string, outcome Outcome, err error) {
+	o.of(kind)[outcome].Add(1)
+	if outcome == NotRun || outcome == Unknown {
+		o.Failed.Add(err)
+	}
+}
 
 func (o *Outcomes) known() map[string]*tally {
 	if kinds := o.kinds.Load(); kinds != nil {

@@ -23,7 +23,7 @@ type Cluster interface {
 // Lookup is that of package grain.
 type Lookup interface {
 	// HandOver reports whether the member may say goodbye. It may within 17/20 of the context's time if the others can fence off its stuck
-	// grains. Such a fence lasts for grace after the node's end. The context's cancel has no effect.
+	// grains. Such a fence lasts for grace after the context's deadline. The context's cancel has no effect.
 	HandOver(ctx context.Context, grace time.Duration) (goodbye bool)
 	// Abandon ends all but the actors of a lookup whose cluster has failed to start.
 	Abandon()

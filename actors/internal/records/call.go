@@ -28,8 +28,12 @@ func (c *Call) Begin(route *endpoint.Route, receipt *outbound.Receipt, actor str
 // Cancel stops timing a request, without counting it.
 func (c *Call) Cancel() { c.began.Store(0) }
 
-// Answered ends a call for which a message with these encoded headers has arrived.
-func (r *Calls) Answered(c *Call, headers []byte) { r.end(c, headers, true) }
+// Target returns the address and the id that a call was sent to. It follows Begin.
+func (c *Call) Target() (peer, actor string) { return c.route.Address(), c.actor }
+
+// Replied ends a call for which a message with these encoded headers has arrived. Unless that is an actor's answer, it says that none
+// will come.
+func (r *Calls) Replied(c *Call, headers []byte, answered bool) { r.end(c, headers, answered) }
 
 // Unanswered ends a call in any other way.
 func (r *Calls) Unanswered(c *Call) { r.end(c, nil, false) }

@@ -112,6 +112,23 @@ func (l *Incidents) Lost(loss Loss, err error) {
 	}
 }
 
+// LostMany is Lost for several messages.
+func (l *Incidents) LostMany(loss Loss, count uint64, err error) {
+	l.Lost(loss, err)
+	if count <= 1 {
+		return
+	}
+	loss.Actor, loss.Peer = escape.Cut(loss.Actor), escape.Cut(loss.Peer)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.lost[loss.Cause] += count - 1
+	l.lostTotal += count - 1
+	e := l.losses.add(loss, l.lostTotal, time.Now())
+	e.count += count - 2
+	l.summary.noteLoss(e)
+	l.scheduleSummary()
+}
+
 func (l *Incidents) logLoss(loss Loss, count uint64, text string) {
 	peer := "to"
 	if loss.Inbound {

@@ -163,8 +163,8 @@ func (r *Request) TakeBack(p Permit) {
 	})
 }
 
-// Defers reports whether an answer must wait for another node's permit. AfterPermit then follows.
-func (r *Request) Defers() bool {
+// BeginAnswer records that an answer has arrived, and reports whether that must wait for another node's permit. AfterPermit then follows.
+func (r *Request) BeginAnswer() (deferred bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.shed.answering = true
@@ -181,7 +181,7 @@ func (r *Request) AfterPermit(deliver func()) {
 	}
 	var delivered atomic.Bool // not a sync.Once, because deliver changes the request
 	check := func() {
-		if !r.Defers() && !delivered.Swap(true) {
+		if !r.BeginAnswer() && !delivered.Swap(true) {
 			deliver()
 		}
 	}

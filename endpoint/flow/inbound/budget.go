@@ -142,9 +142,9 @@ func (b *Budget) count(now time.Duration, u Usage) {
 			b.senders++
 		}
 		if !b.isOverdue(p) {
-			b.promised += p.credit()
+			b.promised += b.promise(p)
 		} else if !p.Silent {
-			b.overdue += p.credit()
+			b.overdue += p.unused()
 		}
 	}
 }
@@ -168,10 +168,14 @@ func (b *Budget) greet() (orders []Order) {
 
 // resize changes a peer's window. The peer gets one Resize for all that a Plan decides.
 func (b *Budget) resize(p *Peer, size uint64) {
-	before := p.credit()
+	before := b.promise(p)
 	p.size, p.bound, p.resized = size, max(p.bound, size), true
-	b.promised += p.credit() - before
+	b.promised += b.promise(p) - before
 }
+
+// promise returns how much of a peer's credit is withheld from the others. Its inflation is only an estimate from its earlier messages. So
+// that sizes its own window, but costs the others at most an eighth of the budget, and nothing once the credit is overdue.
+func (b *Budget) promise(p *Peer) uint64 { return min(p.credit(), p.unused()+b.cfg.Limit/8) }
 
 func (b *Budget) isOverdue(p *Peer) bool { return p.dueAt != 0 && b.now >= p.dueAt }
 
@@ -179,6 +183,14 @@ func (b *Budget) isOverdue(p *Peer) bool { return p.dueAt != 0 && b.now >= p.due
 func (b *Budget) spare() uint64 {
 	return less(b.cfg.Limit, b.held+min(b.streams.total, b.cfg.Limit/2))
 }
+
+// Spare returns the memory that nothing held at the last Plan.
+func (b *Budget) Spare() uint64 { return b.spare() }
+
+// MayDecode reports whether a large message is decoded now, or stays encoded and unconfirmed. Credit has set memory aside only for its
+// encoding. grown is what decoding has added to its actor's backlog, and that may take as much as stays spare: half of the budget for one
+// actor, a quarter for the next, and so on.
+func MayDecode(grown, spare uint64) bool { return grown < spare }
 
 // room returns the memory that credit may be granted from. That is all of spare, until overdue credit approaches the limit: peers on a
 // congested network would otherwise be granted another budget each second.

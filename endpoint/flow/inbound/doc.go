@@ -23,6 +23,7 @@
 //
 //   - No window grows beyond what is free. What peers can send therefore exceeds the limit only by their overdue credit.
 //   - Overdue credit of peers that respond never takes the total beyond twice the limit.
+//   - The estimate of how much one peer's messages grow withholds at most an eighth of the budget from the others, for at most a second.
 //   - A peer has at most one unconfirmed Resize.
 //   - A peer is notified of every paused actor before it gets more credit than their allowances let through.
 package inbound

@@ -85,6 +85,9 @@ func (p *Peer) creditIn(size uint64) uint64 {
 	return uint64(float64(less(size, p.Held)) * p.inflation())
 }
 
+// unused returns the cost of what the peer can still send.
+func (p *Peer) unused() uint64 { return less(p.bound, p.Held) }
+
 // credit returns the memory for what the peer can still send.
 func (p *Peer) credit() uint64 { return p.creditIn(p.bound) }
 

@@ -32,6 +32,7 @@
 // Decision 0022 lists all rules.
 //
 // Part of the window is reserved for control messages, and a reply to a future may borrow credit (credit.go).
+// Credit pays only for a message's encoding, so small messages that grow when they are decoded get checkpoints (growth.go).
 //
 // How long a sender waits for a peer without a session is decided by package presence (peers.go).
 //

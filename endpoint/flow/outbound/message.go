@@ -10,11 +10,13 @@ import (
 )
 
 // Message is a message to a remote actor. It belongs to its sender, who may reuse it as soon as the call that was given it has a result.
-// The exception is a Payload above wire.MaxInline.
+// The exception is a Payload above wire.MaxInline, which the sender gives up, or has to get back if it sets Loan.
 type Message struct {
 	// Sender is zero if the message has none.
 	Target, Sender, Type Name
 	Headers, Payload     []byte
+	// Heap is an estimate of what a small message takes once it is decoded, or 0.
+	Heap uint64
 	// System messages need no credit.
 	System bool
 	// Urgent marks a System message with data of a stream whose delay matters: a small write, or one that found the window open.
@@ -28,7 +30,18 @@ type Message struct {
 	Via string
 	// Receipt may be nil.
 	Receipt *Receipt
+	// Loan is set if a large Payload remains its sender's. It is copied if the message is accepted before a session takes it.
+	Loan *Loan
 }
+
+// Loan is a session.Loan, and the outbox of that session.
+type Loan struct {
+	session.Loan
+	borrower *Outbox
+}
+
+// Borrower returns the outbox whose session has been given the message, or nil. The send must have a result.
+func (l *Loan) Borrower() *Outbox { return l.borrower }
 
 // StreamEnd names the other end of a stream for rma.Notify.
 type StreamEnd struct {
@@ -87,13 +100,13 @@ func (a *Accepted) Issuer() *Outbox { return a.issuer }
 // accept copies the message, so that it outlives its sender's call. The payload must do so already.
 func (m *Message) accept(address string, payload []byte) *Accepted {
 	a := &Accepted{Message: *m, Address: address}
-	a.Headers, a.Payload = bytes.Clone(m.Headers), payload
+	a.Headers, a.Payload, a.Loan = bytes.Clone(m.Headers), payload, nil
 	return a
 }
 
-// keepPayload returns a payload that outlives the sender's call. As with a session, the sender gives up a large one.
+// keepPayload returns a payload that outlives the sender's call. As with a session, the sender gives up a large one that is no loan.
 func (m *Message) keepPayload() []byte {
-	if len(m.Payload) > wire.MaxInline {
+	if len(m.Payload) > wire.MaxInline && m.Loan == nil {
 		return m.Payload
 	}
 	return bytes.Clone(m.Payload)

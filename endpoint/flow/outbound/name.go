@@ -31,6 +31,8 @@ type NameCache struct {
 	since time.Duration // the first use
 	// unmarked is how many bytes were sent to this target since its last credit mark.
 	unmarked uint64
+	// unchecked is the growth of its messages since its last checkpoint; see growth.go.
+	unchecked uint64
 }
 
 // A name is interned (sent as a number) only after internAfter uses, which cost about as much as interning it: the session's table is

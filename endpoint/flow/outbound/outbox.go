@@ -123,6 +123,15 @@ func (o *Outbox) Send(now time.Duration, m *Message) (pause bool, err error) {
 	return false, nil
 }
 
+// HasCredit reports whether a message that needs credit would get it now.
+func (o *Outbox) HasCredit(m *Message) bool {
+	if o.stopped.Load() {
+		return false
+	}
+	m.Target.Cache.bind(o.s)
+	return o.obstacle(&m.Target, m.Cost()) == nil
+}
+
 // admit passes a message to the session. If the message has to wait, the error wraps rma.ErrWindowFull.
 func (o *Outbox) admit(now time.Duration, m *Message, ticket session.Ticket) error {
 	if o.defers(m) {
@@ -168,6 +177,10 @@ func (o *Outbox) transmit(now time.Duration, m *Message, ticket session.Ticket) 
 	cost := m.Cost()
 	borrows := !m.System && m.Target.Cache.Once && o.creditShortage(&m.Target, cost) != nil
 	msg.Ticket, msg.System = ticket, m.System || borrows
+	msg.Checkpoint = m.Heap > plainGrowth*cost && !m.System && o.checkpointDue(m, cost)
+	if m.Loan != nil {
+		m.Loan.borrower, msg.Loan = o, &m.Loan.Loan
+	}
 	if err := o.s.Send(now, &msg); err != nil {
 		return err
 	}

@@ -16,9 +16,8 @@ const firstSerial = 1 << 62
 
 // Reclaim converts a message that a session has given up. It copies no bytes.
 func Reclaim(m *session.Message, address string) *Accepted {
-	a := &Accepted{Address: address, Message: Message{
-		Target: NewName(m.Target.S), Type: NewName(m.Type.String()), Headers: m.Headers, Payload: m.Payload, System: m.System,
-	}}
+	a := &Accepted{Address: address,
+		Target: NewName(m.Target.S), Type: NewName(m.Type.String()), Headers: m.Headers, Payload: m.Payload, System: m.System}
 	if m.Sender != nil {
 		a.Sender = NewName(m.Sender.S)
 	}

@@ -82,10 +82,11 @@ func offsetFrom(reading int64) *peerclock.Offset {
 	return o
 }
 
-// expect records which process has answered a dial. Until the session is agreed, a restarted peer is as good as the original.
-func (s *State) expect(incarnation wire.NodeID, name string) {
+// expect records which process has answered a dial, and the secret to prove to it. Until the session is agreed, a restarted peer is as good
+// as the original.
+func (s *State) expect(incarnation wire.NodeID, name string, secret []byte) {
 	if !s.agreed {
-		s.peerIncarnation, s.peerName = incarnation, name
+		s.peerIncarnation, s.peerName, s.key = incarnation, name, session.Key(secret, s.token, s.id[:])
 	}
 }
 

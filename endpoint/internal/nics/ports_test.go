@@ -42,7 +42,7 @@ func TestAPortFollowsItsAddresses(t *testing.T) {
 			for _, w := range p.wants(&selection{}, own) {
 				require.True(t, strings.HasSuffix(w.Address, ":7400"))
 				if !slices.ContainsFunc(own, func(d *device) bool { return sameBinding(d.requested, w.Binding) }) {
-					own = append(own, &device{presence: presence{requested: w.Binding}, bound: w.Binding})
+					own = append(own, &device{requested: w.Binding, bound: w.Binding})
 				}
 				text := w.ip().String()
 				if w.spare {
@@ -60,7 +60,7 @@ func TestAPortKeepsTheAddressOfANICThatIsDown(t *testing.T) {
 	on := rail.LocalAddress{Card: "eth0", Prefix: netip.MustParsePrefix("10.0.0.1/24")}
 	b := p.binding.At("", on.Prefix.Addr())
 	s := selectAddresses([]rail.Binding{p.binding}, rail.Host{Addresses: []rail.LocalAddress{on}}, nil, nil)
-	require.Equal(t, []*want{{Binding: b, port: p}}, p.wants(s, []*device{{presence: presence{requested: b}, bound: b, lastSeenOn: on}}))
+	require.Equal(t, []*want{{Binding: b, port: p}}, p.wants(s, []*device{{requested: b, bound: b, lastSeenOn: on}}))
 }
 
 func TestAPortGivesUpAnAddressThatMovesToAnotherNIC(t *testing.T) {
@@ -68,7 +68,7 @@ func TestAPortGivesUpAnAddressThatMovesToAnotherNIC(t *testing.T) {
 	on := rail.LocalAddress{Card: "eth1", Prefix: netip.MustParsePrefix("10.0.0.1/24")}
 	b := p.binding.At("", on.Prefix.Addr())
 	s := selectAddresses([]rail.Binding{p.binding}, rail.Host{Addresses: []rail.LocalAddress{on}}, nil, nil)
-	wants := p.wants(s, []*device{{presence: presence{requested: b}, bound: b, lastSeenOn: on, portNIC: "eth0"}})
+	wants := p.wants(s, []*device{{requested: b, bound: b, lastSeenOn: on, portNIC: "eth0"}})
 	require.Len(t, wants, 1)
 	require.Equal(t, "10.7.0.1", wants[0].ip().String())
 }

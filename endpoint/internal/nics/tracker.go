@@ -250,7 +250,7 @@ func (t *Tracker) listen(host rail.Host, w *want) (*device, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &device{presence: presence{requested: w.Binding, explicit: w.explicit}, want: w, bound: b, listener: l}
+	d := &device{requested: w.Binding, explicit: w.explicit, want: w, bound: b, listener: l}
 	d.bound.Address = l.Addr()
 	if w.port != nil && !w.ip().IsValid() { // the port has got its address since it was looked up
 		d.requested = w.At(w.Name, d.ip())

@@ -62,7 +62,7 @@ func (t *Table) begin(sender *actor.PID, p *Port, id uint64, c *rma.OpConfig, st
 
 // refuse answers a request to an endpoint that has ended.
 func (t *Table) refuse(sender *actor.PID, id uint64, err error) {
-	req := &request{key: key{sender: t.nameOf(sender), id: id}}
+	req := &request{sender: t.nameOf(sender), id: id}
 	_ = t.admit(sender, req) // err says more than its error
 	t.finish(req, err)
 }

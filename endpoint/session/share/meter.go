@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// This file is the whole rule by which background transfers yield to a node's other traffic, the foreground.
+// This file is the rule by which background transfers yield to a node's other traffic, the foreground. speed.go has the exception.
 //
 // Nothing tells a node what limits a transfer, so it tries. The background pauses until its queues have drained, and the foreground is
 // measured alone. If that makes it clearly faster, the background is paced for a while. All NICs do so together, because the foreground
@@ -78,6 +78,7 @@ type Meter struct {
 type Ticket struct {
 	place      float64
 	reportedIn time.Duration // Meter.began at its latest report
+	speed      speed
 }
 
 // AddForeground counts bytes that have crossed the network. It takes no lock. The result changes whenever the background has cleared the
@@ -93,6 +94,11 @@ func (m *Meter) AddBackground(now time.Duration, bytes int, t *Ticket) (pause ti
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now = max(now, m.paidAt) // each session has read the clock for itself
+	t.speed.add(now, bytes)
+	faster := m.phase != free && t.speed.exceeds(m.total())
+	if faster { // it is no part of what the meter divides
+		bytes = 0
+	}
 	m.background += int64(bytes)
 	if bytes > 0 && t.reportedIn != m.began {
 		m.round, t.reportedIn = m.round+int64(bytes), m.began
@@ -100,6 +106,10 @@ func (m *Meter) AddBackground(now time.Duration, bytes int, t *Ticket) (pause ti
 	m.paid = min(m.paid+m.allowed*(now-m.paidAt).Seconds(), m.owed+m.allowed*m.period.Seconds()/2)
 	m.paidAt = now
 	m.review(now)
+	if faster || t.speed.mayExceed(m.total(), now, m.period) {
+		t.place = 0
+		return 0
+	}
 	if bytes > 0 && m.phase != free && (m.phase != trying || t.place == 0) { // most of what drains in a trial is not charged
 		m.owed += float64(bytes)
 		t.place = m.owed

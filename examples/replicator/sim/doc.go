@@ -11,6 +11,7 @@
 //	clients.go    reads, writes, trims and flushes; what nobody answered is unknown
 //	guests.go     clients that compete for the right to write, reconnect and are evicted; rights.go checks who may write
 //	succession.go a second client arrives beside the holder, as in a live migration, or leaves while it waits
+//	admission.go  a replaced guest comes back, and an operator admits its node
 //	faults.go     crashes, stalls, cuts, elections, members that hear nothing; ending.go then all heals, and
 //	              everything is compared
 //	disks.go      wipes, salvage, backups, lost files, nodes gone for good, wrong flags, bit rot; extents.go damage and holes
@@ -32,7 +33,7 @@
 // No write of a former holder follows its successor's first, and none follows an eviction. A holder that is alive and within reach is not
 // replaced, a dead one has nobody refused, and a lone client can write again. A newcomer outwaits an idle holder that leaves, is refused
 // soon beside one that writes, and has its answer before a guest's disk times out. One that has left writes nothing, and costs
-// the holder nothing.
+// the holder nothing. A node whose guest was replaced takes no writes until it is admitted, and a mere restart needs no operator.
 //
 // What would do harm only once in many worlds is checked where it begins: a write is answered when it is where its level
 // says; a quorum of every in-sync set knows of all that was acknowledged; who promised an epoch takes no part in an older one,
@@ -40,6 +41,6 @@
 //
 // Invariant: the same seed gives the same world.
 //
-// Owner: a world owns everything in it. Usage: go run ./examples/replicator/sim --seeds 5000 [--mutants]. Exit codes: 0 all
-// held, 1 something did not, 2 wrong usage. Start reading at world.go, then node.go.
+// Owner: a world owns everything in it. Usage: go run -C examples/replicator ./sim --seeds 5000 [--mutants]. Exit codes: 0
+// all held, 1 something did not, 2 wrong usage. Start reading at world.go, then node.go.
 package main

@@ -36,6 +36,7 @@ func (w *world) storeInFormat1() {
 func (c *content) revertToFormat1() {
 	s := c.state
 	c.state = replica.State{Promised: s.Promised, Whole: s.Whole, Base: s.Base, History: s.History, Fill: s.Fill, Filled: s.Filled,
-		Floor: s.Floor, Writer: s.Writer}
+		Floor: s.Floor, Writer: s.Writer,
+		Rebuilt: s.Rebuilt} // format 1 skipped no holes in a resync, so its index had what this one lacks
 	c.wasWhole = false
 }

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -26,6 +28,8 @@ const (
 // guest is a virtual machine that reconnects by itself, and is restarted some time after it has been refused.
 type guest struct {
 	w       *world
+	host    string
+	pinned  *node       // the only node that it connects to; nil: none
 	conn    *connection // nil: none
 	home    *node       // where it connects next; nil: anywhere
 	resting time.Duration
@@ -42,6 +46,7 @@ type connection struct {
 
 	opened, closed time.Duration // at the guest; closed is forever until then
 	released       bool          // the node has closed its end
+	quit           bool          // the guest has closed its end, and its node can see that
 	op             uint64        // the attempt that awaits an answer; 0: none
 	target         *node         // of that attempt
 
@@ -73,6 +78,9 @@ func (n *node) announce() {
 		return
 	}
 	n.table.Bar(n.store.state.Revoked)
+	if holder := n.member.Holder(); holder != 0 && n.table.HasQuit(holder) {
+		n.step(replica.Quit{Token: holder})
+	}
 	list, err := n.table.Outgoing()
 	if err != nil {
 		w.violate("%s cannot list its clients: %v", n.name, err)
@@ -92,15 +100,26 @@ func (n *node) announce() {
 func (n *node) probeHolder(e replica.Probe) {
 	e.Steady *= speedup
 	if verdict, ok := n.table.Probe(e); ok {
-		n.soon(0, func(n *node) { n.step(replica.Probed{Round: e.Round, Verdict: verdict}) })
+		quit := n.table.HasQuit(e.Token)
+		n.soon(0, func(n *node) {
+			if quit {
+				n.step(replica.Quit{Token: e.Token})
+			}
+			n.step(replica.Probed{Round: e.Round, Verdict: verdict})
+		})
 	}
+}
+
+func (w *world) newGuest() *guest {
+	w.hosts++
+	g := &guest{w: w, host: fmt.Sprint("host", w.hosts)}
+	w.guests = append(w.guests, g)
+	return g
 }
 
 func (w *world) startGuests() {
 	for range w.rivals {
-		g := &guest{w: w}
-		w.guests = append(w.guests, g)
-		g.run()
+		w.newGuest().run()
 	}
 	if w.rivals > 0 {
 		w.every(400*time.Millisecond, w.upsetGuest)
@@ -138,7 +157,7 @@ func (w *world) primaryOf(n *node) (p *node, epoch uint64) {
 }
 
 func (g *guest) connect() {
-	w, n := g.w, g.home
+	w, n := g.w, cmp.Or(g.pinned, g.home)
 	g.home = nil
 	if n == nil {
 		n = w.any()
@@ -177,7 +196,7 @@ func (g *guest) disconnect(noticed bool) {
 	w.note("client %s disconnects, noticed: %v", c, noticed)
 	delay := 10 * hostTimeout
 	if noticed {
-		delay = w.upTo(w.slowNet)
+		delay, c.quit = w.upTo(w.slowNet), !c.released && c.at.life == c.life
 	}
 	if c.at.life == c.life {
 		c.at.soon(delay, func(*node) { c.release() })
@@ -190,6 +209,9 @@ func (c *connection) release() {
 		return
 	}
 	c.released = true
+	if c.quit {
+		c.local.Quit()
+	}
 	c.local.Remove()
 	if op := c.op; op != 0 && c.target != nil {
 		c.target.soon(c.g.w.landAt(), func(n *node) { n.step(replica.Withdraw{Ops: []uint64{op}}) })
@@ -248,7 +270,8 @@ func (c *connection) send(op uint64) {
 	p.soon(w.landAt(), func(p *node) {
 		p.writing[op], c.arrived = guestWrite{c, sent, w.now}, w.now
 		p.step(replica.Write{Op: op, Length: block, Data: make([]byte, block), Sums: []uint32{uint32(op)},
-			Epoch: epoch, Writer: c.token, Exclusive: true, Patience: p.table.Patience(c.token) / speedup, MaxAge: maxAge})
+			Epoch: epoch, Writer: c.token, Exclusive: true, Patience: p.table.Patience(c.token) / speedup, MaxAge: maxAge,
+			From: replica.Origin{Node: c.at.name, Host: c.g.host}})
 	})
 }
 
@@ -279,6 +302,12 @@ func (c *connection) answered(op uint64, err error) {
 	case errors.Is(err, replica.ErrOccupied), errors.Is(err, replica.ErrRevoked):
 		c.local.Bar(err.Error())
 		c.refused()
+	case errors.Is(err, replica.ErrBarred):
+		c.local.Bar(err.Error())
+		c.refused()
+		if w := c.g.w; !w.unattended {
+			w.admit(c.at, w.now+time.Second)
+		}
 	case errors.Is(err, replica.ErrFenced):
 		c.release()
 	case errors.Is(err, replica.ErrExpired) && c.op == op:
@@ -348,7 +377,7 @@ func (w *world) evict(c *connection, deadline time.Duration) {
 			w.evicted(c, &s)
 			return
 		}
-		n.step(replica.Evict{Token: c.token})
+		n.step(n.table.Eviction(c.token))
 	}
 	if w.now < deadline {
 		w.after(w.upTo(beat), func() { w.evict(c, deadline) })
@@ -391,6 +420,9 @@ func (w *world) endGuests() {
 	}
 	if w.chance(0.3) {
 		w.departure(lone)
+	}
+	if w.chance(0.3) {
+		w.comeback(lone)
 	}
 	w.succession(lone)
 	for _, g := range w.guests {

@@ -14,6 +14,7 @@ import (
 type holding struct {
 	conn   *connection
 	before *holding
+	since  time.Duration
 }
 
 // tracks follows the end of the node's log, and checks each guest's write that the node orders as primary.
@@ -72,9 +73,10 @@ func (w *world) ordered(write guestWrite, at replica.Position, h *holding) *hold
 	if left := max(c.closed, c.taken); !c.acked && left != forever && w.now-left-(write.arrived-write.sent) > departure {
 		w.violate("client %s writes %v, although it left %v ago", c, at, w.now-c.closed)
 	}
+	w.staysOut(c, at, h)
 	w.tally.Holders++
 	w.note("client %s holds the right to write from %v", c, at)
-	return &holding{c, h}
+	return &holding{c, h, w.now}
 }
 
 // answersFairly checks a primary's refusal.
@@ -91,6 +93,9 @@ func (n *node) answersFairly(c *connection, err error) {
 		if waited := w.now - c.contended; holder.arrived < c.contended && waited < patience*97/100 { // a clock may run 2 % fast
 			w.violate("client %s is refused after %v because of %s, which has stopped writing", c, waited, holder)
 		}
+	case errors.Is(err, replica.ErrBarred):
+		w.tally.Barred++
+		c.excluded = true
 	case errors.Is(err, replica.ErrRevoked) && !c.excluded && c.opened > w.troubled:
 		w.violate("client %s has lost the right to write for no reason", c)
 	case errors.Is(err, replica.ErrFenced) && c.evictedIn != 0 && n.tip.Epoch >= c.evictedIn:

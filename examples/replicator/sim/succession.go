@@ -20,7 +20,7 @@ func (w *world) succession(holder *guest) {
 	newcomer := w.arrive(holder)
 	w.tally.Successions++
 	c, gap := newcomer.conn, time.Duration(w.rnd.Int64N(int64(cleanup)))
-	limit, writes := guestTimeout, true
+	held, limit, writes := holder.conn, guestTimeout, true
 	switch w.rnd.IntN(4) {
 	case 0:
 		w.note("the holder leaves after %v", gap)
@@ -48,6 +48,9 @@ func (w *world) succession(holder *guest) {
 	if wrote := newcomer.acked > 0; wrote != writes {
 		w.violate("client %s may write: %v, but has written: %v", c, writes, wrote)
 	}
+	if writes && held.quit {
+		w.barsNobody("a client has left")
+	}
 	if !writes { // a write that was in flight at the refusal must not land when the holder leaves
 		w.ops++
 		c.send(w.ops)
@@ -60,8 +63,7 @@ func (w *world) succession(holder *guest) {
 // arrive returns a second guest whose first write has just begun beside the idle holder.
 func (w *world) arrive(holder *guest) *guest {
 	w.settleGuest(holder)
-	newcomer := &guest{w: w}
-	w.guests = append(w.guests, newcomer)
+	newcomer := w.newGuest()
 	newcomer.run()
 	if !w.run(w.now+time.Second, func() bool { return newcomer.conn != nil && newcomer.conn.op != 0 }) {
 		w.violate("a second client cannot connect\n%s", w.standing())
@@ -112,6 +114,7 @@ func (w *world) settleGuest(g *guest) {
 		w.violate("the only client cannot write\n%s", w.standing())
 	}
 	g.resting = forever
+	w.admitAll()
 	w.pause(100 * time.Millisecond)
 }
 

@@ -1,10 +1,11 @@
-// Package loglimit bounds how much a node logs, whatever its peers and the kernel do.
+// Package loglimit bounds how much a node logs, whatever its peers and the kernel do, and keeps the log's writer from holding it up.
 //
 // A node wraps its logger once, so code that logs needs no limiter of its own. Lines are counted by their message, so that a flood of one
 // kind hides no other. Keep messages constant, and put what varies into fields.
 package loglimit
 
 import (
+	"context"
 	"sync"
 	"time"
 
@@ -29,14 +30,43 @@ const (
 	otherKinds = "(others)"
 )
 
-// Wrap returns a rate-limited logger, and a function that writes the pending summaries and stops their timers. Lines that are suppressed
-// after stop get no summary. A logger that is already limited is returned as it is, with a stop that does nothing.
-func Wrap(log *zap.Logger) (limited *zap.Logger, stop func()) {
+// Log is a logger with a rate limit.
+type Log struct {
+	*zap.Logger
+	limiter *limiter // nil if another Log owns it
+	queue   *Queue   // nil unless this Log has its own
+}
+
+// Wrap returns a Log whose lines pass a Queue. A logger that is already limited stays as it is, and its owner closes it.
+func Wrap(log *zap.Logger) *Log {
 	if _, is := log.Core().(core); is {
-		return log, func() {}
+		return &Log{Logger: log}
 	}
+	log, queue := queued(log)
+	limited := Limit(log)
+	limited.queue = queue
+	return limited
+}
+
+// Limit is Wrap for a logger that never blocks.
+func Limit(log *zap.Logger) *Log {
 	l := &limiter{log: log.WithOptions(zap.WithCaller(false)), counters: make(map[kind]*counter)}
-	return log.WithOptions(zap.WrapCore(func(inner zapcore.Core) zapcore.Core { return core{inner, l} })), l.stop
+	return &Log{Logger: log.WithOptions(zap.WrapCore(func(inner zapcore.Core) zapcore.Core { return core{inner, l} })), limiter: l}
+}
+
+// Flush is that of the Log's Queue.
+func (l *Log) Flush(ctx context.Context) {
+	if l.queue != nil {
+		l.queue.Flush(ctx)
+	}
+}
+
+// Close adds the pending summaries, stops their timers, and flushes. Lines that are suppressed after it get no summary.
+func (l *Log) Close(ctx context.Context) {
+	if l.limiter != nil {
+		l.limiter.stop()
+	}
+	l.Flush(ctx)
 }
 
 // core drops the entries that its limiter refuses. Loggers derived with With share the limiter.

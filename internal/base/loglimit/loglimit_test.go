@@ -1,6 +1,7 @@
 package loglimit
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -13,8 +14,8 @@ import (
 
 func observed() (log *zap.Logger, stop func(), lines *observer.ObservedLogs) {
 	inner, lines := observer.New(zap.InfoLevel)
-	log, stop = Wrap(zap.New(inner))
-	return log, stop, lines
+	limited := Limit(zap.New(inner))
+	return limited.Logger, func() { limited.Close(context.Background()) }, lines
 }
 
 func TestLogLimit(t *testing.T) {
@@ -43,12 +44,12 @@ func TestLogLimit(t *testing.T) {
 func TestStopWritesTheLastSummaries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, stop, lines := observed()
-		again, stopAgain := Wrap(log)
-		require.Same(t, log, again)
+		again := Wrap(log)
+		require.Same(t, log, again.Logger)
 		for range infoLines + 3 {
 			log.Info("flood")
 		}
-		stopAgain()
+		again.Close(t.Context())
 		require.Len(t, lines.TakeAll(), infoLines)
 		stop()
 		require.EqualValues(t, 3, lines.TakeAll()[0].ContextMap()["count"])

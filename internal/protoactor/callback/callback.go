@@ -59,6 +59,13 @@ var module = strings.TrimSuffix(reflect.TypeFor[protoactor.Tap]().PkgPath(), "in
 // programs are the parts of the module that use the library as an application does.
 var programs = []string{"bench", "cmd", "examples", "test"}
 
+// InLibrary reports whether a function is Railyard's.
+func InLibrary(frame runtime.Frame) bool {
+	path, own := strings.CutPrefix(frame.Function, module)
+	top, _, _ := strings.Cut(path, "/")
+	return own && !slices.Contains(programs, top) && !strings.HasSuffix(frame.File, "_test.go")
+}
+
 // raisedByLibrary reports whether the function that has panicked is Railyard's.
 func raisedByLibrary() bool {
 	var stack [64]uintptr
@@ -66,9 +73,8 @@ func raisedByLibrary() bool {
 	for below, more := false, true; more; {
 		var frame runtime.Frame
 		frame, more = frames.Next()
-		if path, own := strings.CutPrefix(frame.Function, module); below && !strings.HasPrefix(frame.Function, "runtime.") {
-			top, _, _ := strings.Cut(path, "/")
-			return own && !slices.Contains(programs, top) && !strings.HasSuffix(frame.File, "_test.go")
+		if below && !strings.HasPrefix(frame.Function, "runtime.") {
+			return InLibrary(frame)
 		}
 		below = below || frame.Function == "runtime.gopanic"
 	}

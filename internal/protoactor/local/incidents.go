@@ -8,7 +8,8 @@ type Recorder interface {
 	Panicked(system *actor.ActorSystem, id string, value any)
 	// Shed is called when the actor refuses a request.
 	Shed(system *actor.ActorSystem, id string)
-	// Left is called for each one-way message of a peer that the actor has left in its mailbox when it stopped.
+	// Left is called for each one-way message of a peer that the actor has left in its mailbox when it stopped, and for each
+	// local one that was cut off. peer is then the node's own address.
 	Left(system *actor.ActorSystem, id, peer string)
 	// OriginsOf returns those of the messages that peers have sent to an actor, or nil.
 	OriginsOf(system *actor.ActorSystem, id string, p *actor.ActorProcess) Origins

@@ -2,6 +2,7 @@ package local
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/asynkron/protoactor-go/actor"
 
@@ -13,7 +14,10 @@ import (
 //
 // A shutdown has two steps. It first waits for the jobs that it has chosen with Include, so that a stream of new ones cannot prolong that.
 // Then it poisons actors, which may begin further jobs on their way to the pill: DelayPills lets those finish too.
+// Last, IncludeRemote chooses the jobs that peers' messages have begun meanwhile.
 type Jobs struct {
+	ending atomic.Bool // Include has been called
+
 	mu sync.Mutex
 	// Owner of the rest, and of the jobs: mu.
 	open     map[*job]struct{}
@@ -29,6 +33,7 @@ type job struct {
 	// At most one is set: Include has counted the job, or it delays its actor's pill.
 	included, delays bool
 	overdue          bool // it was included, and is no longer waited for
+	remote           bool // a peer's one-way message has begun it, during the shutdown
 }
 
 // begin adds a Turn to the job of the Turn that is running, or else to a new one. It is called in the actor's goroutine. js may be nil.
@@ -43,12 +48,15 @@ func (js *Jobs) begin(t *Turn) {
 	if protoactor.IsClusterInit(t.context.Message()) { // it is part of a grain's start
 		return
 	}
+	l, remote := t.to.life, false
+	if js.ending.Load() {
+		_, remote = l.senderOf(protoactor.Current(t.context))
+	}
 	js.mu.Lock()
 	defer js.mu.Unlock()
 	if t.over.Load() {
 		return
 	}
-	l := t.to.life
 	if running := l.turns.running; running != nil && running.job != nil {
 		t.job = running.job
 		t.job.turns++
@@ -60,7 +68,7 @@ func (js *Jobs) begin(t *Turn) {
 	if js.open == nil {
 		js.open = make(map[*job]struct{})
 	}
-	t.job = &job{life: l, turns: 1}
+	t.job = &job{life: l, turns: 1, remote: remote}
 	js.open[t.job] = struct{}{}
 	l.jobs.Add(1)
 	if m := l.mover(); m != nil {
@@ -103,14 +111,21 @@ func (js *Jobs) end(t *Turn) {
 }
 
 // Include adds the jobs that are open now to those that Remaining counts.
-func (js *Jobs) Include() {
+func (js *Jobs) Include() { js.include(true) }
+
+// IncludeRemote is Include for the jobs that peers' one-way messages have begun since the first Include. It leaves out those of loops and
+// timers, which always have one open.
+func (js *Jobs) IncludeRemote() { js.include(false) }
+
+func (js *Jobs) include(all bool) {
+	js.ending.Store(true)
 	js.mu.Lock()
 	defer js.mu.Unlock()
 	if js.actors == nil {
 		js.actors = make(map[*Life]int)
 	}
 	for j := range js.open {
-		if !j.included {
+		if !j.included && (all || j.remote) {
 			j.included = true
 			js.included++
 			js.actors[j.life]++

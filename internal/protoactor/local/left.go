@@ -40,22 +40,35 @@ func (l *Life) findOrigins() {
 	}
 }
 
-// Leave reports a message that the actor has left in its mailbox, which protoactor would discard silently.
-func (l *Life) Leave(message any) {
-	switch actor.UnwrapEnvelopeMessage(message).(type) {
-	case *actor.PoisonPill, *actor.ReceiveTimeout: // they are moot
-		return
-	}
+// senderOf returns the peer that has sent a one-way message which the actor has not finished. remote is false for any other message.
+func (l *Life) senderOf(message any) (peer string, remote bool) {
 	l.findOrigins() // the first message from a peer may have come since
-	peer, remote := "", false
 	if l.direct != nil {
 		peer, remote = l.direct.Sender(message)
 	}
 	if router := l.routed.Load(); router != nil && !remote {
 		peer, remote = (*router).Sender(message)
 	}
+	return peer, remote
+}
+
+// CountLost counts a local message that the actor has not got as lost.
+func (l *Life) CountLost() { Incidents.Left(l.System, l.Self.Id, l.Self.Address) }
+
+// Leave reports a message that the actor has left in its mailbox, which protoactor would discard silently. It counts a peer's one-way
+// message as lost, and returns true for that and for one that is moot.
+func (l *Life) Leave(message any) (settled bool) {
+	switch m := actor.UnwrapEnvelopeMessage(message).(type) {
+	case *actor.PoisonPill, *actor.ReceiveTimeout: // they are moot
+		return true
+	case *Handout: // its owner still has the messages
+		m.End()
+		return true
+	}
+	peer, remote := l.senderOf(message)
 	if remote {
 		Incidents.Left(l.System, l.Self.Id, peer)
 	}
 	l.deadLetter(message)
+	return remote
 }

@@ -115,7 +115,11 @@ func (s *outboxSink) Take(message any, _ Disposition) {
 	defer contain(s.system, s.pid)
 	p := s.process
 	if a, ok := p.(*actor.ActorProcess); ok && Gone(s.system, s.pid.Id, a) {
-		if _, own := message.(WakeUp); own {
+		switch m := message.(type) {
+		case WakeUp:
+			return
+		case *Handout:
+			m.End()
 			return
 		}
 		p = s.system.DeadLetter

@@ -2,6 +2,7 @@ package local
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -31,16 +32,48 @@ type Request interface {
 	Caller() (ctx context.Context, wait bool)
 }
 
-// The id of a request's sender shows what kind of request it is.
+// Kind says whether a message is a request, and of which kind. The id of its sender shows that, also to other nodes.
+type Kind uint8
+
+const (
+	// OneWay is a message whose sender is an actor, or nobody.
+	OneWay Kind = iota
+	// Future is the request of one of protoactor's futures.
+	Future
+	// Call is the request of an Ask.
+	Call
+	// AsyncCall is that of an AskAsync, whose sender does not wait.
+	AsyncCall
+)
+
 const (
 	// FuturePrefix begins the ids that protoactor gives to futures, and to nothing else.
 	FuturePrefix = "future$"
 	// CallPrefix begins the id that a call's request names as its sender. To a peer it is a future's id, so that peer
 	// replies, forwards and authorizes as it does for futures. Protoactor never generates the dot.
 	CallPrefix = FuturePrefix + "."
-	// AsyncSuffix ends the id of a call whose sender does not wait for it.
+	// AsyncSuffix ends the id of an AsyncCall.
 	AsyncSuffix = "z"
 )
+
+// KindOf returns the kind of the messages whose sender has that id.
+func KindOf(id string) Kind {
+	switch {
+	case !strings.HasPrefix(id, FuturePrefix):
+		return OneWay
+	case !strings.HasPrefix(id, CallPrefix):
+		return Future
+	case strings.HasSuffix(id, AsyncSuffix):
+		return AsyncCall
+	}
+	return Call
+}
+
+// IsRequest reports whether somebody waits for an answer.
+func (k Kind) IsRequest() bool { return k != OneWay }
+
+// IsCall reports whether that is an Ask or an AskAsync.
+func (k Kind) IsCall() bool { return k == Call || k == AsyncCall }
 
 // Shedder is an actor that refuses requests.
 type Shedder = interface{ CountRefusal() }

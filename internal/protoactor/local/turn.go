@@ -101,7 +101,7 @@ func (t *Turn) bind() {
 		return
 	}
 	t.to = to
-	t.unfollow = to.AfterEnd(t.abandon)
+	t.unfollow = to.afterEnd(t.abandon, true)
 }
 
 // Request asks for the turn. It may block as a send to the actor does.

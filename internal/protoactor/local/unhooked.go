@@ -52,7 +52,7 @@ func Current(system *actor.ActorSystem, id string, process actor.Process) *Incar
 			}
 		})
 	}
-	u := &unhooked{Life{Tap: protoactor.Tap{System: system, Self: system.NewLocalPID(id)}, process: p, unhooked: true}}
+	u := &unhooked{Life{System: system, Self: system.NewLocalPID(id), process: p, unhooked: true}}
 	registry.Remove(system.NewLocalPID(unhookedPrefix + id)) // that of an earlier actor with this id
 	registry.Add(u, unhookedPrefix+id)
 	u.watch()

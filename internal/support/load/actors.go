@@ -28,6 +28,8 @@ type sink struct {
 	stream string
 	from   string // the source's name
 	ledger Ledger
+	// arrived is the time of the latest message.
+	arrived time.Duration
 }
 
 func newSink(s *Side, pair int) *sink {
@@ -35,6 +37,13 @@ func newSink(s *Side, pair int) *sink {
 		side: s, pair: pair, stream: fmt.Sprintf("pair %d to %s", pair, s.config.Name),
 		from: fmt.Sprintf("%s-source-%d", s.config.OtherName, pair),
 	}
+}
+
+// arrive records how long the pair has stood still before a message. It does so only while one is under way.
+func (k *sink) arrive(sent, now time.Duration) {
+	k.side.gaps.Wait(k.stream, max(k.arrived, sent))
+	k.side.gaps.Progress(k.stream, now)
+	k.arrived = now
 }
 
 func (k *sink) Receive(ctx actor.Context) {
@@ -46,7 +55,7 @@ func (k *sink) Receive(ctx actor.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.quiet {
-		s.gaps.Beat(k.stream, s.config.Now())
+		k.arrive(time.Duration(m.Sent), s.config.Now())
 	}
 	sender := ctx.Sender()
 	if int(m.Pair) != k.pair || m.Sum != sumOf(m) || sender == nil || sender.Id != k.from {

@@ -65,9 +65,9 @@ func TestGapsFindTheWorst(t *testing.T) {
 	var g Gaps
 	g.Wait("put 1", 100*ms)
 	g.Progress("put 1", 400*ms) // 300 ms, the last 200 of them behind the cut at 200
-	g.Beat("pair 0", 190*ms)
-	g.Beat("pair 0", 195*ms)
-	g.Beat("pair 0", 450*ms)
+	g.Wait("pair 0", 195*ms)
+	g.Progress("pair 0", 450*ms)
+	g.Wait("pair 0", 450*ms)
 	g.Wait("put 2", 460*ms)
 
 	assert.Equal(t, Span{"pair 0", 200 * ms, 450 * ms}, g.Worst(200*ms, 500*ms, 500*ms))
@@ -79,6 +79,16 @@ func TestGapsFindTheWorst(t *testing.T) {
 	g.Progress("nobody", 700*ms)
 	g.Rest()
 	assert.Zero(t, g.Worst(455*ms, 900*ms, 900*ms))
+}
+
+func TestAPairStandsStillOnlyWhileAMessageIsUnderWay(t *testing.T) {
+	k := &sink{side: &Side{}, stream: "pair"}
+	k.arrive(100*ms, 101*ms)
+	k.arrive(5000*ms, 5002*ms)
+	assert.Zero(t, k.side.gaps.Worst(0, time.Minute, time.Minute), "the source has rested")
+	k.arrive(6000*ms, 6300*ms)
+	k.arrive(6001*ms, 6400*ms)
+	assert.Equal(t, Span{"pair", 6000 * ms, 6300 * ms}, k.side.gaps.Worst(0, time.Minute, time.Minute))
 }
 
 func TestGapsAreBounded(t *testing.T) {

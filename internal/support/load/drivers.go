@@ -51,7 +51,7 @@ func (s *Side) send(ctx context.Context, pair int) {
 		wanted := base + uint64((s.config.Now()-began).Seconds()*rate)
 		for range min(wanted-min(sent, wanted), burst) {
 			sent++
-			m := &Numbered{Pair: uint32(pair), Sequence: sent, Padding: padding(rng)}
+			m := &Numbered{Pair: uint32(pair), Sequence: sent, Padding: padding(rng), Sent: int64(s.config.Now())}
 			m.Sum = sumOf(m)
 			s.mu.Lock()
 			s.counters.Sent++

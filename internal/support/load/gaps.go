@@ -44,10 +44,6 @@ func (g *Gaps) Wait(stream string, now time.Duration) {
 func (g *Gaps) Progress(stream string, now time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.progress(stream, now)
-}
-
-func (g *Gaps) progress(stream string, now time.Duration) {
 	from, waiting := g.open[stream]
 	if !waiting {
 		return
@@ -63,17 +59,6 @@ func (g *Gaps) progress(stream string, now time.Duration) {
 	}
 	g.spans[g.next] = span
 	g.next = (g.next + 1) % maxSpans
-}
-
-// Beat is Progress and Wait in one: for a stream that never rests.
-func (g *Gaps) Beat(stream string, now time.Duration) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.open == nil {
-		g.open = map[string]time.Duration{}
-	}
-	g.progress(stream, now)
-	g.open[stream] = now
 }
 
 // Rest says that no stream waits any more: the load has been stopped.

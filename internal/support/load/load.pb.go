@@ -28,6 +28,7 @@ type Numbered struct {
 	Sequence      uint64                 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"` // from 1 on, without a hole
 	Sum           uint32                 `protobuf:"fixed32,3,opt,name=sum,proto3" json:"sum,omitempty"`          // over pair, sequence and padding
 	Padding       []byte                 `protobuf:"bytes,4,opt,name=padding,proto3" json:"padding,omitempty"`
+	Sent          int64                  `protobuf:"fixed64,5,opt,name=sent,proto3" json:"sent,omitempty"` // in nanoseconds, on the clock that both sides share
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -88,6 +89,13 @@ func (x *Numbered) GetPadding() []byte {
 		return x.Padding
 	}
 	return nil
+}
+
+func (x *Numbered) GetSent() int64 {
+	if x != nil {
+		return x.Sent
+	}
+	return 0
 }
 
 // Filler is for nobody: sabotage puts other things in its place.
@@ -582,12 +590,13 @@ var File_internal_support_load_load_proto protoreflect.FileDescriptor
 
 const file_internal_support_load_load_proto_rawDesc = "" +
 	"\n" +
-	" internal/support/load/load.proto\x12\rrailyard.load\"f\n" +
+	" internal/support/load/load.proto\x12\rrailyard.load\"z\n" +
 	"\bNumbered\x12\x12\n" +
 	"\x04pair\x18\x01 \x01(\rR\x04pair\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x12\x10\n" +
 	"\x03sum\x18\x03 \x01(\aR\x03sum\x12\x18\n" +
-	"\apadding\x18\x04 \x01(\fR\apadding\"\"\n" +
+	"\apadding\x18\x04 \x01(\fR\apadding\x12\x12\n" +
+	"\x04sent\x18\x05 \x01(\x10R\x04sent\"\"\n" +
 	"\x06Filler\x12\x18\n" +
 	"\apadding\x18\x01 \x01(\fR\apadding\"2\n" +
 	"\x05Plots\x12)\n" +

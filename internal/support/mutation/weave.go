@@ -150,8 +150,8 @@ func (woven sources) compile(ctx context.Context, root, tmp, pkg string, verb ..
 		return "", fmt.Errorf("cannot write the mutated sources: %w", err)
 	}
 	binary := filepath.Join(dir, "sim")
-	cmd := exec.CommandContext(ctx, "go", append(verb, "-overlay", overlay, "-o", binary, pkg)...)
-	cmd.Dir = root
+	cmd := exec.CommandContext(ctx, "go", append(verb, "-overlay", overlay, "-o", binary, ".")...)
+	cmd.Dir = filepath.Join(root, pkg) // which may be in a nested module
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%s does not build with its mutants: %w\n%s", pkg, err, out)
 	}

@@ -79,5 +79,5 @@ func Unpack(root, name, dir string, excluded ...string) error {
 	if out, err := tar.CombinedOutput(); err != nil {
 		return fmt.Errorf("unpacking %s: %w: %s", name, err, out)
 	}
-	return nil
+	return replaceRaft(root, dir)
 }

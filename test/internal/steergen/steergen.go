@@ -1,6 +1,5 @@
 // Package steergen generates the networks on which steering is judged, and holds the floors that it must reach there. A [Site] has the
-// speeds of a data center. A [Scenario] has slow, lossy and congested rails, which the lab (test/lab/measure) can run as well as the
-// simulator (test/sim/steering).
+// speeds of a data center. A [Scenario] has slow, lossy and congested rails.
 package steergen
 
 import (

@@ -41,6 +41,9 @@ const (
 	stateCommand nodeproc.Command[nodeproc.None, snapshot.Cluster] = "state"
 	loadCommand  nodeproc.Command[int, nodeproc.None]              = "load"  // calls the counters below that number from now on
 	sweepCommand nodeproc.Command[int, nodeproc.None]              = "sweep" // returns when each of those has answered
+	nodeCommand  nodeproc.Command[nodeproc.None, snapshot.Node]    = "node"
+	tryCommand   nodeproc.Command[int, string]                     = "try"   // calls that counter once, and returns the error
+	drainCommand nodeproc.Command[int, nodeproc.None]              = "drain" // returns when the open calls have ended
 	callEvent    nodeproc.Event[result]                            = "call"
 )
 
@@ -57,6 +60,8 @@ type settings struct {
 	ClientPort           int    // 0 for a member
 	Store                string // a directory
 	Stranger             bool   // it is the only member of another cluster
+	Seeds                []int  // hosts
+	Quorum               int
 	Authority, Cert, Key []byte
 }
 
@@ -75,7 +80,8 @@ type member struct {
 	counters.App
 	server   *nodeproc.Server
 	client   bool
-	stranger bool
+	settings settings
+	open     sync.RWMutex // each call holds it for reading
 	loaded   atomic.Int64 // how many counters get calls
 	stop     atomic.Bool
 	load     sync.WaitGroup
@@ -91,7 +97,7 @@ func startMember(server *nodeproc.Server, s settings) (string, error) {
 	system := actors.NewSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger {
 		return slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})).With("node", s.Index)
 	}))
-	m := &member{App: counters.App{Store: s.Store}, server: server, client: s.ClientPort != 0, stranger: s.Stranger}
+	m := &member{Store: s.Store, server: server, client: s.ClientPort != 0, settings: s}
 	port := fmt.Sprint(":", cmp.Or(s.ClientPort, 7400))
 	node, err := actors.Start(system, actors.Config{
 		Rails:      []rail.Binding{rail.TCP(host(s.Index, 0) + port), rail.TCP(host(s.Index, 1) + port)},
@@ -106,17 +112,20 @@ func startMember(server *nodeproc.Server, s settings) (string, error) {
 	stateCommand.Handle(server, func(nodeproc.None) (snapshot.Cluster, error) { return node.Snapshot().Cluster, nil })
 	loadCommand.Handle(server, m.startLoad)
 	sweepCommand.Handle(server, m.sweep)
+	nodeCommand.Handle(server, func(nodeproc.None) (snapshot.Node, error) { return node.Snapshot(), nil })
+	tryCommand.Handle(server, m.try)
+	drainCommand.Handle(server, m.drain)
 	server.OnStop = m.leave
 	return node.Address(), nil
 }
 
 func (m *member) join(n *actors.Node) error {
 	var seeds []string
-	for i := range 3 {
+	for _, i := range m.settings.Seeds {
 		seeds = append(seeds, host(i, 0)+":7400,"+host(i, 1)+":7400")
 	}
-	name, cfg := "lab", membership.Config{Seeds: discovery.Static(seeds...), Quorum: members/2 + 1}
-	if m.stranger {
+	name, cfg := "lab", membership.Config{Seeds: discovery.Static(seeds...), Quorum: m.settings.Quorum}
+	if m.settings.Stranger {
 		name, cfg = "staging", membership.Config{Seeds: discovery.Static(n.Address()), Quorum: 1}
 	}
 	provider, err := membership.New(n, cfg)
@@ -135,6 +144,8 @@ func (m *member) join(n *actors.Node) error {
 }
 
 func (m *member) call(number int) error {
+	m.open.RLock()
+	defer m.open.RUnlock()
 	began := time.Now()
 	value, err := m.Add(context.Background(), number)
 	r := result{increment: increment{number, value}, Took: time.Since(began)}
@@ -143,6 +154,14 @@ func (m *member) call(number int) error {
 	}
 	callEvent.Send(m.server, r)
 	return err
+}
+
+func (m *member) try(number int) (string, error) { return fmt.Sprint(m.call(number)), nil }
+
+func (m *member) drain(int) (nodeproc.None, error) {
+	m.open.Lock()
+	defer m.open.Unlock()
+	return nodeproc.None{}, nil
 }
 
 // startLoad makes calls at a fixed rate, however long they take.

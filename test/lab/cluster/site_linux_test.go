@@ -23,17 +23,23 @@ import (
 	"railyard/test/lab"
 )
 
-// site is five hosts, each with a NIC on each of two switches.
+// hosts is how many a site has. Most tests use only the first five.
+const hosts = 8
+
+// site is some hosts, each with a NIC on each of two switches.
 type site struct {
 	t         *testing.T
-	hosts     [members]*lab.Namespace
+	hosts     [hosts]*lab.Namespace
 	switches  [2]*lab.Namespace
-	processes [members]*nodeproc.Process
+	processes [hosts]*nodeproc.Process
 	authority *certs.Authority
 	store     string
 	log       *os.File
 	// programs has the file of each member that runs another build.
-	programs [members]string
+	programs [hosts]string
+	// seeds and quorum are the settings of the processes that start from now on.
+	seeds  []int
+	quorum int
 	// loaded is how many counters get calls.
 	loaded int
 
@@ -69,7 +75,7 @@ func newSite(t *testing.T) *site {
 	if rootless != nil {
 		t.Skip(rootless)
 	}
-	s := &site{t: t, store: t.TempDir(), confirmed: make(map[increment]bool)}
+	s := &site{t: t, store: t.TempDir(), confirmed: make(map[increment]bool), seeds: []int{0, 1, 2}, quorum: members/2 + 1}
 	var err error
 	s.authority, err = certs.New("lab")
 	require.NoError(t, err)
@@ -86,7 +92,7 @@ func newSite(t *testing.T) *site {
 	for nic := range s.switches {
 		device := s.namespace()
 		s.switches[nic] = device
-		require.NoError(t, device.Netlink().LinkAdd(&netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: "br0"}}))
+		require.NoError(t, device.Netlink().LinkAdd(&netlink.Bridge{Name: "br0"}))
 		bridge := s.up(device, "br0")
 		for i, h := range s.hosts {
 			name, port := fmt.Sprint("eth", nic), fmt.Sprint("p", i)
@@ -118,6 +124,7 @@ func (s *site) runWith(program string, own settings) *nodeproc.Process {
 	own.Authority = s.authority.PEM()
 	own.Cert = leaf.CertPEM
 	own.Key = leaf.Key
+	own.Seeds, own.Quorum = s.seeds, s.quorum
 	p, err := nodeproc.Start(s.t.Context(), own,
 		nodeproc.Options{Within: s.hosts[i].Do, Program: program, Stderr: s.log, Listeners: []nodeproc.Listener{callEvent.Listen(s.count)}})
 	require.NoError(s.t, err)
@@ -136,8 +143,8 @@ func (s *site) startAll(loaded int) {
 
 func (s *site) setLoad(loaded int) {
 	s.loaded = loaded
-	for _, p := range s.processes {
-		s.command(p, loadCommand, loaded)
+	for _, i := range s.running() {
+		s.command(s.processes[i], loadCommand, loaded)
 	}
 	time.Sleep(time.Second)
 }
@@ -206,9 +213,20 @@ func (s *site) state(i int) snapshot.Cluster {
 	return state
 }
 
+// running returns the hosts that have a member.
+func (s *site) running() (all []int) {
+	for i, p := range s.processes {
+		if p != nil {
+			all = append(all, i)
+		}
+	}
+	return all
+}
+
 func (s *site) awaitAll() {
-	for i := range members {
-		for began := time.Now(); s.state(i).Answering < members; time.Sleep(20 * time.Millisecond) {
+	all := s.running()
+	for _, i := range all {
+		for began := time.Now(); s.state(i).Answering < len(all); time.Sleep(20 * time.Millisecond) {
 			require.Less(s.t, time.Since(began), patience, "member %d has %+v", i, s.state(i))
 		}
 	}

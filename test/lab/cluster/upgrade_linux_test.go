@@ -15,8 +15,8 @@ import (
 	"railyard/test/internal/counters"
 )
 
-// lastRelease is v0.12.0.
-const lastRelease = "b41dfb56"
+// lastRelease is v0.13.0.
+const lastRelease = "001e99b5"
 
 // buildEarlier returns this package's member program, built with the last release.
 func buildEarlier(t *testing.T) string {
@@ -58,7 +58,7 @@ func (s *site) deploy(name, program string) (worst step) {
 
 func TestUpgradeAndRollback(t *testing.T) {
 	s, earlier := newSite(t), buildEarlier(t)
-	s.programs = [members]string{earlier, earlier, earlier, earlier, earlier}
+	s.programs = [hosts]string{earlier, earlier, earlier, earlier, earlier}
 	s.startAll(counters.Busy)
 	alone := s.deploy("alone", earlier)
 	for _, worst := range []step{s.deploy("upgrade", ""), s.deploy("rollback", earlier)} {
@@ -71,7 +71,7 @@ func TestUpgradeAndRollback(t *testing.T) {
 
 func TestMixedReleasesUnderFaults(t *testing.T) {
 	s, programs := newSite(t), []string{buildEarlier(t), ""}
-	s.programs = [members]string{programs[0], "", programs[0], "", programs[0]}
+	s.programs = [hosts]string{programs[0], "", programs[0], "", programs[0]}
 	s.startAll(counters.Awaiting)
 	for i, program := range programs { // these clients stay
 		s.command(s.runWith(program, settings{Index: 4, ClientPort: 7401 + i, Store: s.store}), loadCommand, s.loaded)

@@ -41,7 +41,7 @@ func TestMeshUsesTheCableToEachNeighbor(t *testing.T) {
 		t.Run(fmt.Sprint(c), func(t *testing.T) {
 			t.Parallel()
 			hosts := []*host{newHost(t), newHost(t), newHost(t)}
-			recipes["A three-node mesh"].wire(hosts)
+			recipes["mesh.sh"].wire(hosts)
 			for i, h := range hosts {
 				giveShared(h, i+1, c.onLo)
 				h.up(numbered("192.168.2.N/24", i+1), "eth2")

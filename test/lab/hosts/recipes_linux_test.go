@@ -34,7 +34,7 @@ var recipes = map[string]recipe{
 			one.sh("ip link add docker0 up type bridge; ip address add 172.17.0.1/16 dev docker0")
 		}
 	}, []string{"eth0", "eth1"}},
-	"A three-node mesh": {3, func(h []*host) {
+	"mesh.sh": {3, func(h []*host) {
 		for i := range h {
 			cable(h[i], "eth0", h[(i+1)%3], "eth1")
 		}

@@ -19,8 +19,10 @@ type fabric struct {
 	arrivals chan arrival
 }
 
-func newFabric(members int) *fabric {
-	return &fabric{Fabric: must(lab.NewFabric(members+1, nics, nicRate)), arrivals: make(chan arrival, members)}
+func newFabric(members int) *fabric { return newFabricOf(members, nicRate) }
+
+func newFabricOf(members int, rate uint64) *fabric {
+	return &fabric{Fabric: must(lab.NewFabric(members+1, nics, rate)), arrivals: make(chan arrival, members)}
 }
 
 // startGroup starts a node on each host, and waits until the group is complete.

@@ -64,6 +64,7 @@ func (role broadcastRole) serve(n node) {
 		err := n.Get(context.Background(), ref, 0, memory)
 		return time.Since(began), err
 	})
+	serveExchange(n)
 	if role.Host == 0 {
 		serveOwner(n, role.Size)
 	}

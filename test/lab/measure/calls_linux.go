@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"railyard/internal/support/figure"
 	"railyard/test/internal/earlier"
 	"railyard/test/internal/nodeproc"
 	"railyard/test/lab"
@@ -108,7 +109,8 @@ func (c callCheck) atCuts(name string, setting callSetting, cut lab.Cut, limit t
 				puts[i] = append(puts[i], f.SlowestPut)
 			}
 		}
-		c.timed(lab.Median(calls[0]) <= limit, "slowest request %s", quantiles(calls, 0.5))
+		slowest := figure.Figure{Name: "slowest request, ms", Value: lab.Median(calls[0]).Seconds() * 1e3, Limit: limit.Seconds() * 1e3}
+		c.expect(c.meets(slowest), "slowest request %s", quantiles(calls, 0.5))
 		if setting.putters > 0 {
 			c.timed(lab.Median(puts[0]) <= lab.Median(puts[len(puts)-1])*11/10, "slowest put %s", quantiles(puts, 0.5))
 		}

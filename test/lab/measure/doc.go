@@ -5,7 +5,8 @@
 //	go run ./test/lab/measure steering -help        a suite's flags
 //
 // It exits with 1 if a check fails, and with 2 for wrong usage. Times are only meaningful on an otherwise idle machine, so the tests of
-// this package ignore them.
+// this package ignore them, and so does -untimed. The command .ci/run --report rates compares those of saturate, duplex and calls with
+// the last release.
 //
 // To add a check, call report.run in a suite. To add a suite, list it in main_linux.go. A check starts its nodes in a site, and ends at
 // the first error by calling must or try.
@@ -52,6 +53,11 @@
 // Measures roles, drains and several connections per NIC pair. The checks are drain, standby, unnamed and flows, each once for either
 // host. The last needs ss and tc.
 //
+// # resends
+//
+// Runs a first broadcast and an all-to-all among eight hosts that each have two NICs of 25 Mbit/s, whose speed the kernel does not know.
+// Under 2 % of the bytes may be sent twice, and no connection may be lost.
+//
 // # saturate
 //
 // Checks what virtual time cannot show, because there a node needs no CPU. It saturates the CPU with each ordinary load, one way and both,
@@ -59,8 +65,8 @@
 // data. What recalls send twice must stay under 1 % of the bytes, or 5 % beside computing actors.
 //
 //	go run ./test/lab/measure saturate -run small -time 5s
-//	go run ./test/lab/measure saturate -release v0.12.0    judge an earlier release
-//	go run ./test/lab/measure saturate -peer v0.12.0       only the first node runs this one
+//	go run ./test/lab/measure saturate -release v0.13.0    judge an earlier release
+//	go run ./test/lab/measure saturate -peer v0.13.0       only the first node runs this one
 //
 // # stalls
 //
@@ -82,5 +88,4 @@
 //
 //	go run ./test/lab/measure steering -run 'stream/loss' -v
 //	go run ./test/lab/measure steering -run flood -mbit 1000 -parallel 1
-//	go run ./test/lab/measure steering -seeds 6 -time 10s    slow networks of the generator, as in test/sim/steering
 package main

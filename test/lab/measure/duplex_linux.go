@@ -3,8 +3,10 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"railyard/internal/support/figure"
 	"railyard/test/internal/nodeproc"
 	"railyard/test/internal/steergen"
 	"railyard/test/lab"
@@ -53,19 +55,19 @@ func duplexSuite() func(*report) {
 func (s shape) compare(r *report, o floodOptions, load string, floors [2]float64) {
 	tcp := s.measure(o, plainTCP)
 	got := s.measure(o, load)
-	health, ok := got.health(load)
-	figures := ""
+	health, ok := got.health(r, load)
+	var figures strings.Builder
 	for way, name := range []string{"out", "back"} {
 		part := got.rates[way] / tcp.rates[way]
-		ok = ok && part >= floors[way]
-		figures += fmt.Sprintf("%s %3.0f Mbit/s, %.2f of TCP; ", name, got.rates[way]*8/1e6, part)
+		ok = r.meets(figure.Figure{Name: name + ", share of TCP", Value: part, Rate: true, Limit: floors[way]}) && ok && part > 0
+		fmt.Fprintf(&figures, "%s %3.0f Mbit/s, %.2f of TCP; ", name, got.rates[way]*8/1e6, part)
 	}
 	if load == "puts" && len(s.flows) > 2 && s.flows[0].to == 0 { // an incast
 		share := slices.Min(got.sent) * float64(s.peers) / got.rates[1]
-		ok = ok && share >= steergen.ShareFloor
-		figures += fmt.Sprintf("least share %.2f; ", share)
+		ok = r.meets(figure.Figure{Name: "least share", Value: share, Rate: true, Limit: steergen.ShareFloor}) && ok
+		fmt.Fprintf(&figures, "least share %.2f; ", share)
 	}
-	r.expect(ok, "%s", figures+health)
+	r.expect(ok, "%s", figures.String()+health)
 }
 
 func (s shape) measure(o floodOptions, load string) floodTotals {

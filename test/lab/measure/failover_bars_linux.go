@@ -56,12 +56,12 @@ func (b bar) scaled(here time.Duration) time.Duration {
 	return time.Duration(float64(b.limit) * float64(here) / float64(b.mptcp))
 }
 
-// figure is one measured value and its limit.
-type figure struct{ value, limit, mptcp time.Duration }
+// reading is one measured value and its limit.
+type reading struct{ value, limit, mptcp time.Duration }
 
-func (f figure) met() bool { return f.value != lab.Never && f.value <= f.limit }
+func (f reading) met() bool { return f.value != lab.Never && f.value <= f.limit }
 
-func (f figure) String() string {
+func (f reading) String() string {
 	mark := ""
 	if !f.met() {
 		mark = " !"
@@ -82,7 +82,7 @@ type zeros struct{ failed, lost, doubled, wrong, ended, falsely int }
 
 // attemptResult is the outcome of all runs of one row.
 type attemptResult struct {
-	stall, full, back, longest figure
+	stall, full, back, longest reading
 	zeros
 	alone  bool
 	broken []string // runs that did not come to a figure
@@ -106,12 +106,13 @@ func (a attemptResult) String() string {
 	if !a.met() {
 		verdict = "MISSED"
 	}
-	line := fmt.Sprintf("%-20s %-20s %-22s %-18s %3d %3d %3d %3d %3d %3d  %s", stall, full, a.back.String(), longest, a.failed, a.lost,
+	var line strings.Builder
+	fmt.Fprintf(&line, "%-20s %-20s %-22s %-18s %3d %3d %3d %3d %3d %3d  %s", stall, full, a.back.String(), longest, a.failed, a.lost,
 		a.doubled, a.wrong, a.ended, a.falsely, verdict)
 	for _, b := range a.broken {
-		line += "\n    " + strings.ReplaceAll(b, "\n", "\n    ")
+		line.WriteString("\n    " + strings.ReplaceAll(b, "\n", "\n    "))
 	}
-	return line
+	return line.String()
 }
 
 // heading of the table; each figure is measured/limit (MPTCP), in milliseconds.

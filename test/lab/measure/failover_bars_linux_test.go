@@ -20,13 +20,13 @@ func TestABarGrowsWithWhatMPTCPTakesHere(t *testing.T) {
 }
 
 func TestWhatAnAttemptNeeds(t *testing.T) {
-	met := figure{value: 5, limit: 5}
-	missed := figure{value: 6, limit: 5}
+	met := reading{value: 5, limit: 5}
+	missed := reading{value: 6, limit: 5}
 	good := attemptResult{stall: met, full: met, back: met, longest: met}
 	assert.True(t, good.met())
 	for name, harm := range map[string]func(*attemptResult){
 		"stall": func(a *attemptResult) { a.stall = missed }, "full": func(a *attemptResult) { a.full = missed },
-		"back": func(a *attemptResult) { a.back = figure{value: lab.Never, limit: 5} }, "longest": func(a *attemptResult) { a.longest = missed },
+		"back": func(a *attemptResult) { a.back = reading{value: lab.Never, limit: 5} }, "longest": func(a *attemptResult) { a.longest = missed },
 		"failed": func(a *attemptResult) { a.failed = 1 }, "wrong": func(a *attemptResult) { a.wrong = 1 }, "ended": func(a *attemptResult) { a.ended = 1 },
 		"falsely": func(a *attemptResult) { a.falsely = 1 }, "lost": func(a *attemptResult) { a.lost = 1 }, "doubled": func(a *attemptResult) { a.doubled = 1 },
 		"broken": func(a *attemptResult) { a.broken = []string{"no"} },

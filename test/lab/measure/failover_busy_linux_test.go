@@ -18,7 +18,7 @@ func TestNothingIsLostOnABusyMachine(t *testing.T) {
 	var out bytes.Buffer
 	tool, err := trial.Build(t.Context(), t.TempDir())
 	require.NoError(t, err)
-	b := &bench{failoverOptions: failoverOptions{time: leastBusy}, tool: tool, out: &out}
+	b := &bench{time: leastBusy, tool: tool, out: &out}
 	_, err = b.busy(t.Context())
 	require.NoError(t, err)
 	t.Log(out.String())

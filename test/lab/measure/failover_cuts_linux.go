@@ -157,12 +157,12 @@ func (b *bench) judge(r row, pairs []bothRuns, put time.Duration) (a attemptResu
 	}
 	a.alone = r.alone
 	for k, f := range []struct {
-		to  *figure
+		to  *reading
 		bar bar
 	}{{&a.stall, r.bars.stall}, {&a.full, r.bars.full}, {&a.back, r.bars.back}} {
 		here := lab.Median(theirs[k])
-		*f.to = figure{value: lab.Median(ours[k]), limit: f.bar.scaled(here), mptcp: here}
+		*f.to = reading{value: lab.Median(ours[k]), limit: f.bar.scaled(here), mptcp: here}
 	}
-	a.longest = figure{value: lab.Median(longest), limit: a.stall.limit + putsOfTail*put}
+	a.longest = reading{value: lab.Median(longest), limit: a.stall.limit + putsOfTail*put}
 	return a
 }

@@ -22,6 +22,7 @@ var suites = map[string]func() func(*report){
 	"duplex":    duplexSuite,
 	"failover":  failoverSuite,
 	"operator":  operatorSuite,
+	"resends":   resendsSuite,
 	"saturate":  saturateSuite,
 	"stalls":    stallsSuite,
 	"steering":  steeringSuite,
@@ -34,6 +35,8 @@ func main() {
 	suite := suites[os.Args[1]]()
 	r := &report{print: log.New(os.Stdout, "", 0).Printf, pattern: new(regexp.Regexp)}
 	flag.TextVar(r.pattern, "run", regexp.MustCompile(""), "run the checks that match this `regexp`")
+	flag.BoolVar(&r.untimed, "untimed", false,
+		"in alarms, calls, duplex, operator and saturate, let no figure fail that depends on the machine's speed")
 	_ = flag.CommandLine.Parse(os.Args[2:]) // it exits at an error
 	requireUsage(flag.NArg() == 0, "select checks with -run")
 	if err := lab.Enter(); err != nil {

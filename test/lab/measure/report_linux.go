@@ -3,6 +3,8 @@ package main
 import (
 	"fmt"
 	"regexp"
+
+	"railyard/internal/support/figure"
 )
 
 // report runs the selected checks, and prints their figures.
@@ -44,6 +46,12 @@ func (r *report) expect(met bool, format string, args ...any) {
 // timed is expect for a figure that depends on the machine's speed.
 func (r *report) timed(met bool, format string, args ...any) {
 	r.expect(met || r.untimed, format, args...)
+}
+
+// meets reports whether the running check may pass with a figure that depends on the machine's speed.
+func (r *report) meets(f figure.Figure) bool {
+	f.Name = r.current + ": " + f.Name
+	return f.Check() || r.untimed
 }
 
 // note prints a line without a limit.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"railyard/internal/support/figure"
 	"railyard/test/internal/nodeproc"
 )
 
@@ -40,6 +41,7 @@ func overLoopback(r *report, o floodOptions, load string, rails int, flows []flo
 			directions++
 		}
 	}
-	health, ok := t.health(load)
+	health, ok := t.health(r, load)
+	ok = r.meets(figure.Figure{Name: "MB/s", Value: (t.rates[0] + t.rates[1]) / 1e6, Rate: true}) && ok
 	r.expect(ok && directions == len(flows), "%8.3f MB/s out, %8.3f back, %s", t.rates[0]/1e6, t.rates[1]/1e6, health)
 }

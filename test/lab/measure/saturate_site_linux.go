@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"railyard/internal/support/figure"
 	"railyard/test/internal/nodeproc"
 )
 
@@ -68,13 +69,14 @@ type floodTotals struct {
 }
 
 // health describes the lost connections and the share of bytes sent twice, and reports whether they are what healthy rails should have.
-func (t floodTotals) health(load string) (figures string, ok bool) {
+func (t floodTotals) health(r *report, load string) (figures string, ok bool) {
 	percent, limit := 100*t.wire.Copies/t.wire.All, 1.0
 	if load == computing {
 		limit = 5
 	}
 	figures = fmt.Sprintf("%.2f %% sent twice, %d connections lost", percent, (len(t.lost)+1)/2)
-	return strings.Join(append([]string{figures}, t.lost...), "\n\t"), len(t.lost) == 0 && percent < limit
+	ok = r.meets(figure.Figure{Name: "% sent twice", Value: percent, Limit: limit, Noise: limit / 2})
+	return strings.Join(append([]string{figures}, t.lost...), "\n\t"), ok && len(t.lost) == 0
 }
 
 // measure returns the rates during the window that follows a wait, and all connections that were lost.

@@ -97,9 +97,3 @@ func nicName(nic int) string { return fmt.Sprint("rail", nic) }
 func serverAddress(nic, port int) string {
 	return fmt.Sprintf("%s:%d", lab.CardAddress(lab.B, nic), port)
 }
-
-// tokenBucket returns the root qdisc that limits a link to a rate in bytes per second.
-func tokenBucket(link netlink.Link, rate uint64, burst, queue uint32) *netlink.Tbf {
-	root := netlink.QdiscAttrs{LinkIndex: link.Attrs().Index, Handle: netlink.MakeHandle(1, 0), Parent: netlink.HANDLE_ROOT}
-	return &netlink.Tbf{QdiscAttrs: root, Rate: rate, Buffer: netlink.Xmittime(rate, burst), Limit: queue}
-}

@@ -17,16 +17,8 @@ func steeringSuite() func(*report) {
 	window := flag.Duration("time", 4*time.Second, "how long each cell is measured")
 	parallel := flag.Int("parallel", 6, "cells that run at once")
 	verbose := flag.Bool("v", false, "print the sender's rails and events for passing cells too")
-	seeds := flag.Uint64("seeds", 0, "run that many generated scenarios instead of the cells")
-	from := flag.Uint64("from", 1, "the first of the seeds")
 	return func(r *report) {
 		requireUsage(*mbit > 0 && *window > 0 && *parallel > 0, "-mbit, -time and -parallel must be positive")
-		if *seeds > 0 {
-			for seed := *from; seed < *from+*seeds; seed++ {
-				r.run(fmt.Sprint("seed/", seed), func() { checkSeed(r, seed, *window) })
-			}
-			return
-		}
 		chosen := slices.DeleteFunc(cells(), func(c cell) bool { return !r.selects(c.String()) })
 		results := runAll(chosen, settings{rate: *mbit * 1e6, window: *window}, *parallel)
 		for _, c := range chosen {
@@ -72,7 +64,7 @@ func runAll(chosen []cell, s settings, parallel int) map[cell]func() (result, er
 func startSteering(s *site, side lab.Side, role steeringRole) *nodeproc.Process {
 	config := nodeConfig{NoPolling: true, Steering: &role} // polling would starve other cells
 	for nic := range s.Rails() {
-		config.Rails = append(config.Rails, fmt.Sprint(nicName(nic), ":", port+role.Sender))
+		config.Rails = append(config.Rails, fmt.Sprint(nicName(nic), ":", port))
 	}
 	return s.start(side, config)
 }

@@ -18,15 +18,8 @@ import (
 	"railyard/test/internal/nodeproc"
 )
 
-// The number of a message has its sender above this bit.
-const senderShift = 56
-
 // steeringRole makes a node a client that runs a load, or without a load the server.
-type steeringRole struct {
-	Load string
-	// Sender tells the clients on one host apart.
-	Sender int
-}
+type steeringRole struct{ Load string }
 
 // measureCommand runs the client's load.
 const measureCommand nodeproc.Command[job, result] = "measure"
@@ -42,7 +35,6 @@ type result struct {
 	PerSecond float64
 	P99       time.Duration
 	Trace     []string
-	Latencies []time.Duration
 }
 
 // serve returns once a client is connected and ready to measure.
@@ -56,7 +48,7 @@ func (role steeringRole) serve(n node, rails int) {
 		server = append(server, serverAddress(nic, port))
 	}
 	try(n.AddPeer(server...))
-	c := &client{node: n, sink: actor.NewPID(server[0], "sink"), sent: uint64(role.Sender) << senderShift}
+	c := &client{node: n, sink: actor.NewPID(server[0], "sink")}
 	c.peer = must(n.Connect(context.Background(), server[0]))
 	l := loads[slices.IndexFunc(loads, func(l load) bool { return l.name == role.Load })]
 	operation := l.prepare(c)
@@ -66,18 +58,16 @@ func (role steeringRole) serve(n node, rails int) {
 // serveSink answers requests with its region's key, checks the order of messages, and confirms each block of a stream.
 func serveSink(n node) {
 	key := n.expose(4 << 20)
-	var received [256]uint64
+	var received uint64
 	n.spawn("sink", func(c actor.Context) {
 		m, ok := c.Message().(*wrapperspb.BytesValue)
 		if !ok {
 			return
 		}
-		number := binary.LittleEndian.Uint64(m.GetValue())
-		sender := number >> senderShift
-		if next := sender<<senderShift + received[sender]; number != next {
-			log.Fatalf("message %d arrived in place of %d", number, next)
+		if number := binary.LittleEndian.Uint64(m.GetValue()); number != received {
+			log.Fatalf("message %d arrived in place of %d", number, received)
 		}
-		received[sender]++
+		received++
 		if c.Sender() != nil {
 			c.Respond(wrapperspb.Bytes(key))
 		}
@@ -142,7 +132,7 @@ func (c *client) measure(l load, operation func(worker int), j job) result {
 		latencies = polls
 	}
 	slices.Sort(latencies)
-	r.P99, r.Trace, r.Latencies = latencies[len(latencies)*99/100], trace, latencies
+	r.P99, r.Trace = latencies[len(latencies)*99/100], trace
 	return r
 }
 

@@ -22,7 +22,7 @@ func runSeed(seed uint64, streams int, length time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), length+5*time.Minute)
 	defer cancel()
 	c := config{Seed: seed, Streams: streams, Checksums: seed&2 != 0}
-	r := &run{site: site{veth: seed&1 != 0}, random: rand.New(rand.NewPCG(seed, uint64(streams)))}
+	r := &run{veth: seed&1 != 0, random: rand.New(rand.NewPCG(seed, uint64(streams)))}
 	name := fmt.Sprintf("%3d streams, veth %-5t, checksums %-5t", streams, r.veth, c.Checksums)
 	defer r.close()
 	if err := r.open(ctx, c); err != nil {

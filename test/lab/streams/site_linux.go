@@ -60,7 +60,7 @@ func (s *site) open(ctx context.Context, c config) (err error) {
 }
 
 func device(name string) netlink.Link {
-	return &netlink.Device{LinkAttrs: netlink.LinkAttrs{Name: name}}
+	return &netlink.Device{Name: name}
 }
 
 func (s *site) cable(rail int) error {

@@ -58,7 +58,7 @@ func noDAD(p netip.Prefix) *netlink.Addr {
 	return &netlink.Addr{IPNet: ipNet(p), Flags: unix.IFA_F_NODAD}
 }
 
-var lo = &netlink.Device{LinkAttrs: netlink.LinkAttrs{Index: 1, Name: "lo"}}
+var lo = &netlink.Device{Index: 1, Name: "lo"}
 
 // numbers returns the last groups of the addresses that a NIC has in its subnet.
 func (s *site) numbers(n *nic) []int {

@@ -5,7 +5,7 @@
 //
 //	go run ./test/lab/topology -seeds 200
 //	RAILYARD_LOG=1 go run ./test/lab/topology -only 17 -v
-//	go run ./test/lab/topology -only 17 -release v0.12.0
+//	go run ./test/lab/topology -only 17 -release v0.13.0
 //
 // Plain TCP is the oracle. A seed checks, in this order:
 //   - a wildcard rail answers wherever a plain wildcard listener does;

@@ -35,7 +35,7 @@ type pair struct {
 func (p *pair) String() string { return fmt.Sprint(p.ends[0], "-", p.ends[1]) }
 
 func newRun(s spec) *run {
-	return &run{site: site{spec: s}, random: rand.New(rand.NewPCG(s.seed, 1)), trace: trace{began: time.Now()},
+	return &run{spec: s, random: rand.New(rand.NewPCG(s.seed, 1)), trace: trace{began: time.Now()},
 		nodes: make([]*process, len(s.hosts)), names: make([]string, len(s.hosts))}
 }
 

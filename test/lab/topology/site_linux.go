@@ -202,8 +202,8 @@ func (s *site) plug(n *nic, name string) (err error) {
 		err = errors.Join(err, s.addBridge(n))
 	}
 	shaper := &netlink.Tbf{
-		QdiscAttrs: netlink.QdiscAttrs{LinkIndex: n.link.Attrs().Index, Handle: netlink.MakeHandle(1, 0), Parent: netlink.HANDLE_ROOT},
-		Rate:       nicRate, Buffer: netlink.Xmittime(nicRate, 72<<10), Limit: 256 << 10,
+		LinkIndex: n.link.Attrs().Index, Handle: netlink.MakeHandle(1, 0), Parent: netlink.HANDLE_ROOT,
+		Rate: nicRate, Buffer: netlink.Xmittime(nicRate, 72<<10), Limit: 256 << 10,
 	}
 	if err = errors.Join(err, host.QdiscReplace(shaper), far.LinkSetUp(n.port), host.LinkSetUp(n.link), s.configure(n)); err != nil {
 		return fmt.Errorf("plugging in %v: %w", n, err)
@@ -212,7 +212,7 @@ func (s *site) plug(n *nic, name string) (err error) {
 }
 
 func newBridge(name string) *netlink.Bridge {
-	return &netlink.Bridge{LinkAttrs: netlink.LinkAttrs{Name: name}, MulticastSnooping: new(bool)}
+	return &netlink.Bridge{Name: name, MulticastSnooping: new(bool)}
 }
 
 // addBridge makes a NIC the uplink of a bridge. The guest keeps the bridge's carrier up when the NIC loses its own.
@@ -235,7 +235,7 @@ func (s *site) addTunnel(h *host) error {
 		return nil
 	}
 	under, host := h.inPlane(0), h.Netlink()
-	vxlan := &netlink.Vxlan{LinkAttrs: netlink.LinkAttrs{Name: tunnelName, MTU: 1400}, VxlanId: 7, Port: 4789, Learning: true,
+	vxlan := &netlink.Vxlan{Name: tunnelName, MTU: 1400, VxlanId: 7, Port: 4789, Learning: true,
 		SrcAddr: s.ip(under).AsSlice()}
 	if s.tunnel == boundTunnel {
 		vxlan.VtepDevIndex = under.upper.Attrs().Index

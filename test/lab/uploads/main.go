@@ -1,7 +1,7 @@
 // Uploads restarts a server cleanly, on real processes, amid puts that are announced by a notification, a message or a call, into a pool,
 // memory from Alloc, or registered memory. With --against, earlier commits take part too, each as a server and as a writer.
 //
-//	go run ./test/lab/uploads --against v0.12.0
+//	go run ./test/lab/uploads --against v0.13.0
 //
 // It counts the server's crashes, and these uploads:
 //

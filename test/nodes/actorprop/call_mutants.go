@@ -9,7 +9,7 @@ var callMutants = []mutant{
 	{"cancel-not-sent", "actors/cancel.go", "sent.to.sendCancel(id)", skipped},
 	{"cancel-stops-at-forwarder", "actors/forward.go", "defer q.cancelCopy(sender, hop.Address)", skipped},
 	{"cancel-misses-queued-call", "actors/internal/request/cancels.go", "t.recent[id] = struct{}{}", skipped},
-	{"cancel-without-opt-in", "actors/deadline.go", "!optedIn ||", "!optedIn && !«on» ||"},
+	{"cancel-without-opt-in", "actors/cancel.go", "!optedIn ||", "!optedIn && !«on» ||"},
 	{"cancel-after-answer", "actors/requests.go", "q.cancels.Answered(request.ID{Caller: to.peer.address, Name: to.id})", skipped},
 	{"lost-caller-unnoticed", "actors/cancel.go", "q.followSession(ctx, f, foreign.sessionDone)", skipped},
 	{"sentinel-lost", "actors/call_errors.go", "err.match(w.Registered, s.sentinels)", skipped},

@@ -165,7 +165,7 @@ func (p *program) setup(n *actorstest.Node) {
 			if m, ok := e.Message.(*note); ok {
 				if r := p.undelivered(m, l, e.Cause); errors.Is(e.Cause, rma.ErrPeerRestarted) && l.retries.Add(1) == 1 {
 					to := &target{node: r.to.node, id: "quick"}
-					p.ask(n.System.Root, &record{note: note{size: 8}, from: l, stream: "retry", to: to, address: r.address, retry: true})
+					p.ask(n.System.Root, &record{size: 8, from: l, stream: "retry", to: to, address: r.address, retry: true})
 				}
 			}
 		case *actor.DeadLetterEvent:

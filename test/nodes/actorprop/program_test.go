@@ -65,7 +65,7 @@ type program struct {
 }
 
 func run(t *testing.T, seed uint64) {
-	p := &program{ledger: ledger{t: t, last: map[string]*record{}, attempts: map[string]*attempt{}, children: map[string]*linked{}},
+	p := &program{t: t, last: map[string]*record{}, attempts: map[string]*attempt{}, children: map[string]*linked{},
 		rng: rand.New(rand.NewPCG(seed, 28)), endpoints: map[[2]int]connection{}}
 	p.leases.pools = map[*life]*actors.Pool{}
 	t.Cleanup(func() { time.Sleep(2 * time.Hour) }) // the remaining futures time out
@@ -147,7 +147,7 @@ func (p *program) elsewhere(node int) *target {
 
 // message returns a record for a message to any address of the target's node.
 func (p *program) message(from *life, stream string, to *target, size int) *record {
-	return &record{note: note{size: size}, from: from, stream: stream, to: to, address: p.cluster.Address(to.node, pick(p, 0, 0, 1))}
+	return &record{size: size, from: from, stream: stream, to: to, address: p.cluster.Address(to.node, pick(p, 0, 0, 1))}
 }
 
 func (p *program) do(l *life, client *actor.PID, f job) {

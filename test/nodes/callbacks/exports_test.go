@@ -42,10 +42,14 @@ var noPlace = map[string]string{
 
 	"supervision.StrategyConfig":         "it runs in the application's own supervisor",
 	"discovery/memberlist.Config.Change": "it runs in the caller, before anything has started",
-	"admin.Config.Look":                  server, "admin.Panel": server, "admin.Drainer": server,
+	"admin.Config.Look":                  server, "admin.Panel": server, "admin.Drainer": server, "admin.Dropper": server,
+
+	"actors/durable.Message": constraint, "actors/durable.Kinds": constraint, "actors/topic.Subscriber": constraint,
+	"actors/durable.Store.Fault": "a test kit", "actors.StoreMonitor": "plumbing",
 }
 
 const (
+	constraint = "it only restricts a type, and the application cannot implement it"
 	connection = "a part of a transport's connection, whose panics the tests of packages rail and endpoint cover"
 	server     = "it runs in the dashboard's server, and not in the node"
 )

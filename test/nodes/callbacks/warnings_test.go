@@ -2,6 +2,7 @@ package callbacks
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -100,10 +101,12 @@ func startOnLoopback(t *testing.T, system *actor.ActorSystem, cfg actors.Config)
 func TestStoppedRouterFromBeforeStartIsNoMistake(t *testing.T) {
 	system := actors.NewSystem()
 	pool := system.Root.Spawn(router.NewRoundRobinPool(2, actor.WithFunc(echo)))
-	_, log := startOnLoopback(t, system, actors.Config{})
+	n, log := startOnLoopback(t, system, actors.Config{})
 	require.NoError(t, system.Root.StopFuture(pool).Wait())
 	system.Root.Send(actor.NewPID(pool.Address, pool.Id), hello)
-	require.Zero(t, log.FilterMessageSnippet("nonhost").Len())
 	system.Root.Send(actor.NewPID(pool.Address, "of-another-process"), hello)
-	require.Equal(t, 1, log.FilterMessageSnippet("nonhost").Len())
+	require.NoError(t, n.Shutdown(t.Context())) // it writes the log
+	lines := log.FilterMessageSnippet("nonhost").All()
+	require.Len(t, lines, 1)
+	require.Contains(t, fmt.Sprint(lines[0].ContextMap()), "of-another-process")
 }

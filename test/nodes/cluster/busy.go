@@ -98,6 +98,7 @@ func (w *world) busy() {
 	for _, p := range programs {
 		p.judge()
 	}
+	w.unending.Store(false)
 	w.setPlanned(time.Time{})
 }
 
@@ -310,5 +311,6 @@ func watching(pid *actor.PID, ended chan<- struct{}) *actor.Props {
 // send sends a one-way message, which the grain counts in got.
 func (p *program) send(to *actor.PID, message any) {
 	p.locked(func() { p.sent[to.Id] = append(p.sent[to.Id], time.Now()) })
+	p.unending.Store(true)
 	p.from.System.Root.Send(to, message)
 }

@@ -36,7 +36,7 @@ func (w *world) deadline() {
 		w.setPlanned(time.Now())
 	}
 	time.Sleep(100 * ms)
-	w.stopWithin(m, limit)
+	_ = w.stopWithin(m, limit) // the grain that is stuck or cut off is an error
 	if stuck {
 		time.Sleep(w.between(0, timeout))
 	}
@@ -58,19 +58,22 @@ func (w *world) deadline() {
 	w.setPlanned(time.Time{})
 }
 
-func (w *world) stopWithin(m *member, limit time.Duration) {
+func (w *world) stopWithin(m *member, limit time.Duration) error {
 	w.note("leave", m.Index)
 	m.quit()
 	m.requests.Wait()
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	began := time.Now()
-	w.log("its Shutdown within %v returns: %v", limit, m.Shutdown(ctx))
+	left := w.members[0].Snapshot().Cluster.Left
+	err := m.Shutdown(ctx)
+	w.log("its Shutdown within %v returns: %v", limit, err)
 	if took := time.Since(began); took > limit+time.Second/2 {
 		w.fail("stalled stop", "node %d has taken %v to stop", m.Index, took)
 	}
 	time.Sleep(10 * ms)
-	if w.members[0].Snapshot().Cluster.Left == 0 {
+	if w.members[0].Snapshot().Cluster.Left == left {
 		w.fail("goodbye", "node %d has said none", m.Index)
 	}
+	return err
 }

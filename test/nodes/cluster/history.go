@@ -1,6 +1,7 @@
 package main
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -34,6 +35,8 @@ type profile struct {
 	scaling bool
 	// moves has 3 or 4 members with a small Window, whose busy grains are only the ordinary ones.
 	moves bool
+	// logs lets the episodes stall the nodes' logs.
+	logs bool
 }
 
 var profiles = map[string]profile{
@@ -45,14 +48,22 @@ var profiles = map[string]profile{
 	"busy":      {episodes: []func(*world){(*world).busy}},
 	"moves":     {episodes: []func(*world){(*world).busy, (*world).busy, (*world).busy, (*world).deadline}, moves: true},
 	"deadlines": {episodes: []func(*world){(*world).deadline}, moves: true},
+	"backlogs":  {episodes: []func(*world){(*world).backlogs}, moves: true},
+	"logs":      {episodes: []func(*world){withStalledLogs((*world).outage), withStalledLogs((*world).deadline)}, moves: true, logs: true},
 	"site":      {site: true},
 	"outages":   {episodes: []func(*world){(*world).outage}},
 	"cuts":      {episodes: []func(*world){(*world).shortCut}},
 	"leaves":    {episodes: []func(*world){func(w *world) { w.leaveAmid(w.pick(w.nodes(true), 1)[0]) }}},
 	"restart":   {episodes: []func(*world){(*world).restartAll}},
-	"scaling":   {episodes: []func(*world){(*world).scale}, scaling: true},
+	"crashes":   {episodes: []func(*world){(*world).crashNewcomers, (*world).crashLoop}, scaling: true},
+	"hosts":     {episodes: []func(*world){(*world).loseHosts}, scaling: true},
+	"starts":    {episodes: []func(*world){(*world).startInPartition}, scaling: true},
 	"shifts":    {episodes: []func(*world){(*world).shift}, scaling: true},
 	"polling":   {episodes: []func(*world){(*world).planned, (*world).mixed, (*world).mixed}, polling: true},
+	"scaling": {episodes: []func(*world){
+		(*world).scale, (*world).scale, (*world).scale, (*world).shift,
+		(*world).crashNewcomers, (*world).crashLoop, (*world).loseHosts, (*world).startInPartition, (*world).startInPartition,
+	}, scaling: true},
 }
 
 // run plays one history. Each episode starts from a healthy cluster, and ends with a repair.
@@ -160,12 +171,16 @@ func (w *world) plannedLeave(i int, slow time.Duration) {
 	w.awaitAgreement(time.Second, w.nodes(true))
 }
 
+var lostAtGrain = regexp.MustCompile(
+	`^messages that were lost during the shutdown: \d+, the last for "partition-activator/.* \(no_actor\)$`)
+
 // requireCleanStop requires that a member has stopped without an error, and in no more time than its slow grains still needed.
+// It may report the last of a grain's unending messages.
 func (w *world) requireCleanStop(i int, took, slow time.Duration, err error) {
 	switch {
 	case took > stopLimit+slow:
 		w.fail("stalled stop", "node %d has taken %v to stop", i, took)
-	case err != nil:
+	case err != nil && (!w.unending.Load() || !lostAtGrain.MatchString(err.Error())):
 		w.fail("failed stop", "the Shutdown of node %d returns: %v", i, err)
 	case slow == 0:
 		w.totals.slowestStop = max(w.totals.slowestStop, took.Round(time.Millisecond))

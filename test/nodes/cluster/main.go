@@ -3,8 +3,11 @@
 //	go run ./test/nodes/cluster --seeds 300         3 to 7 members under joins, leaves, kills, cuts, partitions and saturated links
 //	go run ./test/nodes/cluster --profile polling   joins, leaves and kills with a provider whose members learn of them at different times
 //	go run ./test/nodes/cluster --profile site      reused addresses, a second cluster, jobs, links that half work, and mixed timeouts
-//	go run ./test/nodes/cluster --profile scaling   a Quorum of 2 in clusters that grow and shrink, and are split again and again
+//	go run ./test/nodes/cluster --profile scaling   a Quorum of 2 in clusters that grow, shrink, lose hosts, and split while members start
 //	go run ./test/nodes/cluster --profile moves     ordinary busy grains (ordinary.go), and stuck ones at a Shutdown with a deadline
+//	go run ./test/nodes/cluster --profile backlogs  joins and stops while grains have up to a minute of one-way jobs
+//	go run ./test/nodes/cluster --profile logs      outages and stops while no node can write to its log
+//	go run ./test/nodes/cluster --release v0.13.0   the same on the library of that release
 //	go run ./test/nodes/cluster --jobs 3600         what an hour of short-lived clients leaves behind
 //	go run ./test/nodes/cluster --disthash          protoactor's lookup, which must fail
 //	go run ./test/nodes/cluster --members 50        how long a large cluster takes to form and to recover, and its idle traffic
@@ -38,6 +41,7 @@ import (
 
 	"railyard/internal/support/bubble"
 	"railyard/internal/support/seeds"
+	"railyard/test/internal/earlier"
 )
 
 func main() {
@@ -45,13 +49,14 @@ func main() {
 	chosen.Flags(flag.CommandLine, 100)
 	name := flag.String("profile", "",
 		`"planned", "busy", "outages", "cuts", "leaves" or "restart" runs only such episodes; `+
-			`"polling", "site", "scaling", "shifts", "moves" and "deadlines" change the world`)
+			`"polling", "site", "scaling", "moves", "deadlines", "backlogs" and "logs" change the world; `+
+			`"shifts", "crashes", "hosts" and "starts" are parts of "scaling"`)
 	disthash := flag.Bool("disthash", false, "use protoactor's lookup")
 	only := flag.String("shape", "", "the busy grains have only the shapes whose names contain this")
 	members := flag.Int("members", 0, "run no seeds, but measure a cluster of this size")
 	jobs := flag.Int("jobs", 0, "run no seeds, but so many short-lived clients, one a second")
 	testing.Init()
-	flag.Parse()
+	earlier.ParseFlags("test/nodes/cluster")
 	profile, known := profiles[*name]
 	if profile.moves {
 		shapes = nil
@@ -62,6 +67,9 @@ func main() {
 	}
 	runtime.GOMAXPROCS(1) // protoactor's clusters in one process share a random source that has no lock
 	debug.SetGCPercent(400)
+	if profile.logs {
+		go watchForLocks()
+	}
 	run := func(t *testing.T) {
 		all := totals{faults: make(map[string]int)}
 		count := 0

@@ -34,10 +34,12 @@ type member struct {
 
 const maxSeeds = 6
 
-// seeds are a quorum's addresses or more, so that any quorum has one of them.
+// seedCount is how many of the first nodes are seeds: enough that any quorum has one of them.
+func (w *world) seedCount() int { return min(w.size-w.quorum()+1, maxSeeds) }
+
 func (w *world) seeds() discovery.Finder {
 	var seeds []string
-	for i := range min(w.size-w.quorum()+1, maxSeeds) {
+	for i := range w.seedCount() {
 		seeds = append(seeds, w.Address(i, 0)+","+w.Address(i, 1))
 	}
 	return discovery.Static(seeds...)
@@ -72,7 +74,8 @@ func (w *world) join(n *actorstest.Node) {
 	counters := actor.PropsFromProducer(func() actor.Actor { return w.produce(m) })
 	options := []cluster.ConfigOption{
 		cluster.WithKinds(cluster.NewKind(kind, counters), cluster.NewKind(busyKind, actor.PropsFromProducer(w.produceBusy)),
-			cluster.NewKind(sheddingKind, actor.PropsFromProducer(w.produceBusy, actors.ShedAfter(100*ms)))),
+			cluster.NewKind(sheddingKind, actor.PropsFromProducer(w.produceBusy, actors.ShedAfter(100*ms))),
+			cluster.NewKind(backlogKind, actor.PropsFromFunc(w.worker))),
 	}
 	if !w.measuring { // protoactor's gossip decides nothing here, and is slow
 		options = append(options, func(c *cluster.Config) { c.GossipInterval = 2 * time.Second })

@@ -123,6 +123,7 @@ func backlogged(g *busyGrain) func(actor.Context) {
 	return func(c actor.Context) {
 		switch c.Message().(type) {
 		case *cluster.ClusterInit:
+			g.unending.Store(true)
 			for range 15 {
 				c.Send(c.Self(), tick{})
 			}

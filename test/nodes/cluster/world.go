@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,6 +45,10 @@ type world struct {
 	programs map[string]*program // by identity
 	totals   *totals
 	damaged  bool // there has been a fault since the last repair
+	// unending is set while one-way messages keep coming, of which a stop then loses the last.
+	unending atomic.Bool
+	backlog  backlog
+	stall    <-chan struct{} // closed at the end of the logs' stall
 	ledger
 }
 
@@ -108,6 +113,9 @@ func (w *world) build(t *testing.T) {
 	w.Cluster = actorstest.New(quiet{t}, nodes, actorstest.Links(200*time.Microsecond, 0), actorstest.Configure(w.findNetwork),
 		actorstest.Configure(func(i int, c *actors.Config) {
 			c.Errors = map[string]error{"stale": errStale}
+			if w.profile.logs {
+				w.logToPipe(c)
+			}
 			if w.profile.moves {
 				c.Window, c.MaxMessage = smallWindow, smallWindow/4
 			}

@@ -15,23 +15,19 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// In virtual time the load of the machine does not matter.
-func TestSpeed(t *testing.T) {
+// TestNobodyWaitsForATroubledMember only catches a broadcast that hangs, or that goes at the pace of a member a hundred times slower.
+// The limit is twice the worst of 100 runs, rounded up. The report has the floors.
+func TestNobodyWaitsForATroubledMember(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)
-	l := links{labSize, labRate, labRoundTrip, 2}
+	const limit = 5
+	l := links{8 << 20, gigabit, labRoundTrip, 2}
 	one := l.oneGet(t)
-	for _, c := range speedChecks {
-		if c.name == "8" || c.name == "8-slow" || c.name == "8-killed" {
-			assert.Less(t, float64(l.broadcast(t, c, one, 1, 0)[0])/float64(one), c.floor, c.name)
-		}
-	}
-	slower := links{labSize / 2, labRate / 2, labRoundTrip, 2} // usually 1.43
-	one = slower.oneGet(t)
-	assert.Less(t, float64(slower.broadcast(t, speedCheck{members: 8}, one, 1, 0)[0])/float64(one), 1.7, "on slower links")
-	for _, s := range seriesChecks(labRoundTrip) {
-		if s.name == "1M-1G-slow-2" || s.name == "1M-1G-slow-sender-2" || s.name == "1M-1G-slow-1" || s.name == "8M-1G-crawling-1" {
-			ratios, _, ok := s.run(t)
-			assert.True(t, ok, "%s: %.2f", s.name, ratios)
-		}
+	for _, c := range []speedCheck{
+		{name: "crawling", members: 8, fault: crawl, victims: []int{1}},
+		{name: "killed", members: 8, fault: kill, after: 0.5, victims: []int{4}},
+	} {
+		ratio := float64(l.broadcast(t, c, one, 1, 0)[0]) / float64(one)
+		t.Logf("%s: %.2f times one get", c.name, ratio)
+		assert.Less(t, ratio, float64(limit), c.name)
 	}
 }

@@ -53,6 +53,9 @@ func runMixed(name string, args []string) error {
 	if err := release.Unpack(root, name, tree); err != nil {
 		return err
 	}
+	if err := useEnding(filepath.Join(tree, "group/supervise.go")); err != nil {
+		return err
+	}
 	const self = "test/nodes/groups"
 	for _, trees := range [][2]string{{root, tree}, {tree, root}} {
 		files := map[string]string{self + "/other.go": self + "/testdata/other.go"}
@@ -74,6 +77,14 @@ func runMixed(name string, args []string) error {
 		}
 	}
 	return nil
+}
+
+// useEnding makes the package of v0.13.0 call Node.Ending. It reaches a private method instead, which today's nodes lack.
+func useEnding(file string) error {
+	source, err := os.ReadFile(file)
+	edited := strings.NewReplacer("\t\"railyard/internal/protoactor\"\n", "",
+		".ActorSystem().Extensions.Get(protoactor.NodeExtension).(interface{ Ending() bool })", "").Replace(string(source))
+	return errors.Join(err, os.WriteFile(file, []byte(edited), 0o600))
 }
 
 // sources returns the files of package group in a tree, without its tests.

@@ -19,11 +19,11 @@ type seriesCheck struct {
 	floors []float64
 }
 
-// run judges each version by its median over several runs, since the order in which goroutines run changes a time by a tenth or more.
+// check judges each version by its median over several runs, since the order in which goroutines run changes a time by a tenth or more.
 // No single run may exceed the floor by half.
-func (s seriesCheck) run(t *testing.T) (ratios []float64, one time.Duration, ok bool) {
+func (s seriesCheck) check(t *testing.T) {
 	const runs = 5
-	one, ok = s.links.oneGet(t), true
+	one := s.links.oneGet(t)
 	versions := make([][runs]time.Duration, len(s.floors))
 	for run := range runs {
 		for i, took := range s.links.broadcast(t, s.speedCheck, one, len(s.floors), s.pause) {
@@ -32,14 +32,10 @@ func (s seriesCheck) run(t *testing.T) (ratios []float64, one time.Duration, ok 
 	}
 	for i, took := range versions {
 		slices.Sort(took[:])
-		ratios = append(ratios, float64(took[runs/2])/float64(one))
-		ok = ok && ratios[i] <= s.floors[i]
-		if slowest := float64(took[runs-1]) / float64(one); slowest > 1.5*s.floors[i] {
-			t.Logf("%s: version %d once took %.2f times one get", s.name, i+1, slowest)
-			ok = false
-		}
+		name := fmt.Sprintf("%s, version %d", s.name, i+1)
+		checkTime(t, name, took[runs/2], one, s.floors[i])
+		checkTime(t, name+", slowest", took[runs-1], one, 1.5*s.floors[i])
 	}
-	return ratios, one, ok
 }
 
 func seriesChecks(roundTrip time.Duration) (checks []seriesCheck) {

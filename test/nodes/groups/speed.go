@@ -2,7 +2,10 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"regexp"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +18,7 @@ import (
 	"railyard/actors/actorstest"
 	"railyard/group"
 	"railyard/internal/support/bubble"
+	"railyard/internal/support/figure"
 	"railyard/rma"
 )
 
@@ -85,6 +89,42 @@ var speedChecks = []speedCheck{
 	{"8-isolated", 8, 1.8, isolate, 0, []int{4}},
 	{"100", 100, 2, nil, 0, nil},
 	{"100-slow", 100, 2, slow, 0, []int{40}},
+}
+
+// checkSpeed runs the checks whose names match. Those of speedChecks run on the given links.
+func checkSpeed(t *testing.T, names *regexp.Regexp, l links) {
+	single := func(l links, checks ...speedCheck) {
+		oneGet := sync.OnceValue(func() time.Duration { return l.oneGet(t) })
+		for _, c := range checks {
+			if names.MatchString(c.name) {
+				checkTime(t, c.name, l.broadcast(t, c, oneGet(), 1, 0)[0], oneGet(), c.floor)
+			}
+		}
+	}
+	single(l, speedChecks...)
+	single(links{l.size / 2, l.rate / 2, l.roundTrip, l.nics}, speedCheck{name: "8-slower-links", members: 8, floor: 1.7})
+	checkCalls(t, names)
+	for _, s := range seriesChecks(l.roundTrip) {
+		if names.MatchString(s.name) {
+			s.check(t)
+		}
+	}
+}
+
+// checkTime checks that a broadcast has taken at most floor times one get. The figure is the time itself, so that a report also shows
+// what slows down both.
+func checkTime(t *testing.T, name string, took, one time.Duration, floor float64) {
+	f := figure.Figure{Name: name + ": ms", Value: took.Seconds() * 1e3, Limit: floor * one.Seconds() * 1e3}
+	fmt.Printf("%-4s %-44s %.2f times %v (floor %.2f)\n", verdict(t, f), name, float64(took)/float64(one), one, floor)
+}
+
+// verdict fails the test if a figure misses its limit, and returns the word for that.
+func verdict(t *testing.T, f figure.Figure) string {
+	if f.Check() {
+		return "ok"
+	}
+	t.Fail()
+	return figure.Miss
 }
 
 // cluster returns limited nodes, and a Ref to the data on the first.

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"railyard/internal/support/figure"
 	"railyard/internal/support/seeds"
 )
 
@@ -47,11 +48,7 @@ func checkWide(t *testing.T, names *regexp.Regexp, chosen *seeds.Range) {
 			shares = append(shares, float64(ideal)/float64(took[len(took)/2]+wideRoundTrip/2))
 		}
 		slices.Sort(shares)
-		verdict := "ok"
-		if shares[len(shares)/2] < row.floor {
-			verdict = "MISS"
-			t.Fail()
-		}
-		fmt.Printf("%-4s %-9s %.2f of the ideal (floor %.2f), from %.2f\n", verdict, row.name, shares[len(shares)/2], row.floor, shares)
+		f := figure.Figure{Name: row.name + ": share of the ideal", Value: shares[len(shares)/2], Rate: true, Limit: row.floor}
+		fmt.Printf("%-4s %-9s %.2f of the ideal (floor %.2f), from %.2f\n", verdict(t, f), row.name, f.Value, row.floor, shares)
 	}
 }

@@ -2,13 +2,13 @@
 //
 //	go run ./test/nodes/growth                    all dimensions; it takes some minutes and 4 GiB
 //	go run ./test/nodes/growth --only 'release'   those whose names match
-//	go run ./test/nodes/growth --release v0.12.0  the same on the library of that release
+//	go run ./test/nodes/growth --release v0.13.0  the same on the library of that release
 //
 // Each dimension runs at two sizes, each in a process of its own with one processor, on in-memory rails and in virtual time. The figures
 // are those of all nodes together. The collector does not run during a step, since its cost depends on the whole heap.
 //
-// A step is too steep if its CPU time or its allocations grow more than twice as fast as its work. The program then exits with 1, unless
-// the dimension names what bounds that growth.
+// A step is too steep if its CPU time or its allocations grow more than twice as fast as its work. A dimension may have a higher bound,
+// with a reason. The program exits with 1 if a step is too steep. Since CPU times vary, CI only reports them: .ci/run --report growth.
 package main
 
 import (
@@ -27,6 +27,7 @@ import (
 	"testing"
 	"time"
 
+	"railyard/internal/support/figure"
 	"railyard/test/internal/earlier"
 )
 
@@ -39,8 +40,17 @@ type dimension struct {
 	// power relates the work to the size n: it is n^power. It is 0 if n counts the work of other peers.
 	power    float64
 	realTime bool
-	expected string // why a steep step is accepted, and what bounds it
+	exempt   exemption
 	run      func(s *site, n int)
+}
+
+// usualBound is how many times as fast as its work a cost may grow.
+const usualBound = 2
+
+// exemption gives a dimension a higher bound. One without a bound allows nothing more.
+type exemption struct {
+	bound  float64
+	reason string
 }
 
 var dimensions = slices.Concat(transfers, memory, calls, peers, clusters)
@@ -113,19 +123,26 @@ func report(w io.Writer, d dimension, small, large []step) (steep int) {
 	work := d.work()
 	fmt.Fprintf(w, "%s, %d / %d (work × %.3g)\n", d.name, d.small, d.large, work)
 	for i, s := range small {
-		l, verdict := large[i], ""
-		cpu := float64(l.CPU) / float64(max(s.CPU, leastCPU))
-		allocations := float64(l.Allocations) / float64(max(s.Allocations, leastAllocations))
+		l, verdict, name := large[i], "", d.name+", "+s.Name
+		cpu, cpuOK := d.check(name+": CPU ms", s.CPU.Seconds()*1e3, l.CPU.Seconds()*1e3, leastCPU.Seconds()*1e3)
+		allocations, allocationsOK := d.check(name+": allocations", float64(s.Allocations), float64(l.Allocations), leastAllocations)
 		switch {
-		case max(cpu, allocations) <= 2*work:
-		case d.expected != "":
-			verdict = "  steep: " + d.expected
-		default:
+		case !cpuOK || !allocationsOK:
 			verdict = "  TOO STEEP"
 			steep++
+		case max(cpu, allocations) > usualBound*work:
+			verdict = "  steep: " + d.exempt.reason
 		}
 		fmt.Fprintf(w, "  %-22s CPU %7.3f / %7.3f s × %-6.1f allocations %8d / %9d × %-6.1f heap %4d / %4d MB%s\n",
 			s.Name, s.CPU.Seconds(), l.CPU.Seconds(), cpu, s.Allocations, l.Allocations, allocations, s.Heap/1e6, l.Heap/1e6, verdict)
 	}
 	return steep
+}
+
+// check returns by what factor a cost has grown, and whether that is within the dimension's bound. The figure is the cost at the large
+// size, since a lower cost at the small size would make the factor look worse.
+func (d dimension) check(name string, small, large, least float64) (factor float64, ok bool) {
+	small = max(small, least)
+	limit := small * d.work() * max(usualBound, d.exempt.bound)
+	return large / small, figure.Figure{Name: name, Value: large, Limit: limit, Noise: least}.Check()
 }

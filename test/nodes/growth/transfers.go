@@ -17,11 +17,11 @@ var transfers = []dimension{
 	{name: "open puts", small: 2000, large: 20000, rails: 2, buffer: 4 << 20, power: 1, run: openPuts},
 	{name: "pieces", small: 6500, large: 65000, rails: 2, power: 1, run: pieces},
 	{name: "streams", small: 400, large: 4000, rails: 2, power: 1, run: streams,
-		expected: "the first hundreds share the memory for windows, and each further stream needs more frames"},
+		exempt: exemption{10, "the first hundreds share the memory for windows, and each further stream needs more frames"}},
 	{name: "many streams", small: 2000, large: 20000, rails: 2, power: 1, run: streams},
 	{name: "rails", small: 4, large: 40, power: 1, run: rails},
 	{name: "idle rails", small: 4, large: 40, power: 1, run: idleRails,
-		expected: "a session has at most 64 rails, and 40 take 1 % of a core"},
+		exempt: exemption{4, "a session has at most 64 rails, and 40 take 1 % of a core"}},
 	{name: "pairs of NICs", small: 4, large: 40, power: 2, run: nicPairs}, // a node tries each pair
 }
 

@@ -33,9 +33,10 @@ type scenario struct {
 	name, fired, ongoing string
 	configure            func(int, *actors.Config)
 	play                 func(*pair)
-	tls                  bool // node 0 has TLS files
-	quorum               int  // if set, the nodes are the members of a cluster
-	further              int  // nodes beyond the pair
+	tls                  bool  // node 0 has TLS files
+	shop                 *shop // if set, node 0 runs it
+	quorum               int   // if set, the nodes are the members of a cluster
+	further              int   // nodes beyond the pair
 }
 
 func fourConnections(_ int, c *actors.Config) { c.Rails[0].Connections, c.Rails[1].Connections = 4, 4 }
@@ -43,6 +44,14 @@ func fourConnections(_ int, c *actors.Config) { c.Rails[0].Connections, c.Rails[
 func oneNICAtThePeer(node int, c *actors.Config) { c.Rails = c.Rails[:2-node] }
 
 var _, loseTenPercent = losing(10)
+
+var theShop shop
+
+func (s *shop) outage(length time.Duration) {
+	s.down.Store(true)
+	time.Sleep(length)
+	s.down.Store(false)
+}
 
 var scenarios = []scenario{
 	{name: "a peer shuts down", play: func(p *pair) { require.NoError(p.t, p.Stop(1)) }},
@@ -169,6 +178,12 @@ var scenarios = []scenario{
 		time.Sleep(6 * time.Second)
 		p.Heal()
 	}},
+	{name: "the store is down for two minutes", shop: &theShop, fired: "StoreUnusable", play: func(*pair) { theShop.outage(2 * time.Minute) }},
+	{name: "the store restarts", shop: &theShop, play: func(*pair) { theShop.outage(30 * time.Second) }},
+	{name: "a durable message keeps failing", shop: &theShop, fired: "DurableWorkFails", ongoing: "DurableWorkFails", play: func(p *pair) {
+		theShop.place(p.t, p.Node(0).Node)
+		time.Sleep(4 * time.Minute)
+	}},
 	{name: "regions leak", fired: "RegionsRunOut", ongoing: "RegionsRunOut", configure: func(_ int, c *actors.Config) { c.MaxRegions = 1 },
 		play: func(p *pair) { p.region(0) }},
 	{name: "a certificate expires", fired: "CertificateExpiring CertificateInvalid", ongoing: "CertificateInvalid",
@@ -198,6 +213,9 @@ func (s scenario) record(t *testing.T) (scrapes []map[string]float64) {
 		var option actorstest.Option
 		paths, option = withTLSFiles(t)
 		opts = append(opts, option)
+	}
+	if s.shop != nil {
+		opts = append(opts, on(0, func(c *actors.Config) { c.Setup = s.shop.join }))
 	}
 	if s.quorum > 0 {
 		opts = append(opts, members(t, s.quorum))

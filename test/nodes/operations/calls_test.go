@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
@@ -13,6 +14,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/testenv"
+	"railyard/rma"
 	"railyard/snapshot"
 	"railyard/wire"
 )
@@ -154,5 +156,51 @@ func TestReplyWithHeadersAtTheLimitArrives(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, "done", string(reply))
 		}
+	})
+}
+
+func TestCallsToAMissingActorAreAProblemUntilTheyStop(t *testing.T) {
+	for kind, call := range callers {
+		virtual(t, kind, func(t *testing.T) {
+			p := newPair(t, named)
+			serve(t, p.Node(1), "service", 0)
+			require.NoError(t, call(p.Node(0), p.Node(1).PID("service"), []byte{1}, time.Second))
+			assert.Empty(t, state(p.Node(0)))
+			for range 2 {
+				for range 3 {
+					require.ErrorIs(t, call(p.Node(0), p.Node(1).PID("missing"), []byte{1}, time.Second), actor.ErrDeadLetter)
+					time.Sleep(time.Second)
+				}
+				assert.Regexp(t, `^3 calls got no answer in the last 3.0 s. The latest: call .*/missing: `, state(p.Node(0)))
+				time.Sleep(10 * time.Second)
+				assert.Empty(t, state(p.Node(0)))
+			}
+			s := p.Node(0).Snapshot()
+			assert.EqualValues(t, 6, s.Endpoints[0].Calls.Unanswered)
+			assert.LessOrEqual(t, s.Calls.AnsweredFutures, uint64(1))
+		})
+	}
+}
+
+func TestCallsThatMeetACleanShutdownAreNoProblem(t *testing.T) {
+	virtual(t, "", func(t *testing.T) {
+		p := newPair(t)
+		serve(t, p.Node(1), "service", 500*time.Millisecond)
+		results := make(chan error, 3)
+		call := func(ctx context.Context) {
+			_, err := p.Node(0).Ask(ctx, p.Node(1).PID("service"), []byte{1})
+			results <- err
+		}
+		go call(t.Context()) // it prolongs the shutdown
+		time.Sleep(100 * time.Millisecond)
+		go call(t.Context()) // it crosses the announcement
+		synctest.Wait()
+		time.AfterFunc(100*time.Millisecond, func() { call(actors.FailFast(t.Context())) })
+		require.NoError(t, p.Stop(1))
+		require.ErrorIs(t, <-results, actor.ErrDeadLetter)
+		require.ErrorIs(t, <-results, rma.ErrEndpointDown)
+		require.NoError(t, <-results)
+		assert.Equal(t, []snapshot.Outcomes{{Answered: 1, NotRun: 2}}, p.Node(0).Snapshot().Outcomes)
+		assert.Empty(t, state(p.Node(0)))
 	})
 }

@@ -30,9 +30,9 @@ func (b *batch) newComparison(release string) *comparison {
 		known: make(map[program.Cell][]judge.Figures), allowed: make(map[intention][]string)}
 }
 
-// judge returns a finding if each of the subject's runs of a cell is worse than each of the release's. Goroutines are scheduled anew in
-// every run, so a suspect cell is repeated on both sides, up to samples times.
-func (c *comparison) judge(cell program.Cell, first judge.Figures) ([]judge.Finding, error) {
+// judge returns the differences if each of the subject's runs of a cell is worse than each of the release's. Goroutines are scheduled
+// anew in every run, so a suspect cell is repeated on both sides, up to samples times.
+func (c *comparison) judge(cell program.Cell, first judge.Figures) ([]judge.Difference, error) {
 	// A past must not change the figures, so the release need not run a cell with one unless that is suspect.
 	plain := cell
 	plain.Past = program.NoPast
@@ -57,8 +57,7 @@ func (c *comparison) judge(cell program.Cell, first judge.Figures) ([]judge.Find
 			c.suspects++
 		}
 		if len(ours) == samples {
-			text := fmt.Sprintf("worse than on %s in each of %d runs: %v", c.release, samples, worse)
-			return []judge.Finding{{Fault: judge.Regresses, Text: text}}, nil
+			return worse, nil
 		}
 		figures, err := c.run(cell, c.subject)
 		if err != nil {
@@ -100,7 +99,7 @@ func (c *comparison) closest(cell program.Cell, ours, theirs []judge.Figures) (w
 
 // entry returns the index of the entry that allows a difference, or -1.
 func (c *comparison) entry(cell program.Cell, d judge.Difference) int {
-	return slices.IndexFunc(c.intended, func(i intention) bool { return i.allows(cell, d.Figure, c.release) })
+	return slices.IndexFunc(c.intended, func(i intention) bool { return i.allows(cell, d, c.release) })
 }
 
 func (c *comparison) noteAllowed(cell program.Cell, differences []judge.Difference) {

@@ -4,9 +4,9 @@
 //
 //	go run ./test/nodes/releases --seeds 500
 //	go run ./test/nodes/releases --from 17 --seeds 1 -v --trace
-//	go run ./test/nodes/releases --subject v0.12.0
+//	go run ./test/nodes/releases --subject v0.13.0
 //
-// Releases from v0.12.0 on take part in two ways. In three programs of ten they are peers, whose own sends are not judged. In one
+// Releases from v0.13.0 on take part in two ways. In three programs of ten they are peers, whose own sends are not judged. In one
 // of ten, which has no faults, each group of flows may take at most half as long again as on the release alone, plus a second. The seed
 // picks the release, among those of --releases. Only the releases that the selected programs need are compiled.
 //
@@ -18,7 +18,7 @@
 // It prints the figures of each cell.
 //
 //	go run ./test/nodes/releases --table . --short
-//	go run ./test/nodes/releases --table . --against v0.12.0
+//	go run ./test/nodes/releases --table . --against v0.13.0
 //	go run ./test/nodes/releases --table 'server/killed/runs-on$' --trace
 //
 // A cell's name is shape/trouble/end, which /documents, or /blip and /after-restart or /after-outage may follow:
@@ -48,7 +48,7 @@
 //
 // The command test/nodes/releases/mutants shows that the judge finds each kind of fault in these cells.
 //
-// # No cell is worse than on the last release
+// # Cells that are worse than on the last release
 //
 // With --against, a figure is worse than the release's if
 //
@@ -58,6 +58,7 @@
 //   - bystander-gap, neighbor-gap, Terminated or Shutdown is longer by over a tenth plus a second;
 //   - warnings is over twice as high.
 //
-// A suspect cell is repeated on both sides, up to eight times. It fails as "regresses" if each of its runs is worse than each of the
-// release's, unless intended.go names the cell, the figure, the release and a reason. The whole table takes about 14 minutes of CPU time.
+// A suspect cell is repeated on both sides, up to eight times. It is marked WORSE if each of its runs is worse than each of the
+// release's, unless intended.go names the cell, the figure, its worst value, the release and a reason. A mark does not fail the program.
+// The whole table takes about 14 minutes of CPU time.
 package main

@@ -22,7 +22,7 @@ const (
 	// tree is the name of the working tree among the releases.
 	tree = "tree"
 	// oldest is the earliest release that the programs are linked with.
-	oldest = "v0.12.0"
+	oldest = "v0.13.0"
 )
 
 // release is a line of the table in docs/compatibility.md.

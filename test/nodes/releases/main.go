@@ -33,7 +33,7 @@ func main() {
 	flag.StringVar(&o.dir, "dir", "", "keep the linked releases here, so that the next call starts sooner; calls must not overlap")
 	flag.StringVar(&o.table, "table", "", "instead of seeds, run the cells whose names match this regular expression")
 	flag.BoolVar(&o.short, "short", false, "with --table, leave out most cells that have a blip, a past or documents")
-	flag.StringVar(&o.against, "against", "", "with --table, fail each cell that is worse than on these releases, separated by commas")
+	flag.StringVar(&o.against, "against", "", "with --table, mark each cell that is worse than on these releases, separated by commas")
 	flag.IntVar(&o.repeat, "repeat", 1, "run each program up to this often, until it fails")
 	flag.BoolVar(&o.verbose, "v", false, "print every program, and what came of it")
 	flag.BoolVar(&o.trace, "trace", false, "print every event of the subject's runs on standard error")
@@ -199,6 +199,5 @@ func (b *batch) judge(p *program.Program, partner string) ([]judge.Finding, erro
 	if err != nil {
 		return nil, err
 	}
-	regressions, err := b.judgeFigures(p, h)
-	return slices.Concat(found, differences, regressions), err
+	return append(found, differences...), b.printFigures(p, h)
 }

@@ -26,7 +26,7 @@ func TestFlagsChooseThePartners(t *testing.T) {
 }
 
 func TestOnlyReleasesThatRunAreLinked(t *testing.T) {
-	b := &batch{options: options{subject: "v3"}, earlier: []string{"v1", "v2"}}
+	b := &batch{subject: "v3", earlier: []string{"v1", "v2"}}
 	require.Equal(t, map[string]bool{"v3": true}, b.needed([]*program.Program{program.Table()[0].Program()}))
 	require.Equal(t, map[string]bool{"v2": true, "v3": true}, b.needed([]*program.Program{{Seed: 1, Timed: true}}))
 }

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"time"
 
+	"railyard/internal/support/figure"
 	"railyard/test/nodes/releases/internal/history"
 	"railyard/test/nodes/releases/internal/judge"
 	"railyard/test/nodes/releases/internal/program"
@@ -59,15 +60,15 @@ func (b *batch) judgePast(p *program.Program, h *history.History) ([]judge.Findi
 }
 
 // sample runs a cell until there are the figures of n runs.
-func (b *batch) sample(c program.Cell, figures []judge.Figures, n int) ([]judge.Figures, error) {
-	for p := c.Program(); len(figures) < n; {
+func (b *batch) sample(c program.Cell, runs []judge.Figures, n int) ([]judge.Figures, error) {
+	for p := c.Program(); len(runs) < n; {
 		h, err := b.run(world.Order{Program: p, Subject: b.subject})
 		if err != nil {
 			return nil, err
 		}
-		figures = append(figures, judge.MeasureBetweenOutages(p, h))
+		runs = append(runs, judge.MeasureBetweenOutages(p, h))
 	}
-	return figures, nil
+	return runs, nil
 }
 
 // measure runs a cell once on a release, and returns its figures and the CPU time that it took.
@@ -80,16 +81,22 @@ func (b *batch) measure(c program.Cell, release string) (judge.Figures, time.Dur
 	return judge.Measure(h), b.cpu - before, nil
 }
 
-// judgeFigures prints a cell's figures, and compares them with those of each release of --against.
-func (b *batch) judgeFigures(p *program.Program, h *history.History) (found []judge.Finding, _ error) {
-	figures := judge.Measure(h)
-	printRow(p.Name(), figures.String())
+// printFigures prints a cell's figures above those of each release of --against, and marks the cell if it is worse.
+func (b *batch) printFigures(p *program.Program, h *history.History) error {
+	ours, plain := judge.Measure(h), *p.Cell
+	plain.Past = program.NoPast
+	printRow(p.Name(), ours.String())
 	for _, c := range b.comparisons {
-		regressions, err := c.judge(*p.Cell, figures)
+		worse, err := c.judge(*p.Cell, ours)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		found = append(found, regressions...)
+		if theirs := c.known[plain]; theirs != nil { // --table may select a cell with a past alone
+			printRow("  "+c.release, theirs[0].String())
+		}
+		if worse != nil {
+			fmt.Printf("%s %s, against %s in each of %d runs: %v\n", figure.Worse, p.Name(), c.release, samples, worse)
+		}
 	}
-	return found, nil
+	return nil
 }

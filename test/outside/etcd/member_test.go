@@ -60,7 +60,7 @@ func TestMain(m *testing.M) {
 // join starts a member. Each rail is ADDRESS=ADVERTISED.
 func join(etcdAddress string, rails []string, app *counters.App, kinds ...*cluster.Kind) (*cluster.Cluster, *actors.Node) {
 	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
-	cfg := actors.Config{Secret: []byte("etcd test"), OutageLimit: 5 * time.Second}
+	cfg := actors.Config{Secret: []byte("the secret of the etcd test"), OutageLimit: 5 * time.Second}
 	for _, r := range rails {
 		address, advertised, _ := strings.Cut(r, "=")
 		cfg.Rails = append(cfg.Rails, rail.TCP(address, rail.Advertised(advertised)))

@@ -16,8 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// lastRelease is v0.12.0.
-const lastRelease = "b41dfb56"
+// lastRelease is v0.13.0.
+const lastRelease = "001e99b5"
 
 const disthashLookup = `package etcd
 

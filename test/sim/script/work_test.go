@@ -3,6 +3,7 @@ package script
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 
 	"railyard/endpoint/session"
@@ -24,9 +25,9 @@ type area struct {
 }
 
 func (e *end) area(name string) *area {
-	for i := len(e.areas) - 1; i >= 0; i-- {
-		if e.areas[i].name == name {
-			return e.areas[i]
+	for _, v := range slices.Backward(e.areas) {
+		if v.name == name {
+			return v
 		}
 	}
 	e.w.breach("%s has no region %s", e.name, name)

@@ -19,6 +19,8 @@ type link struct {
 	wire   events.FIFO[packet]
 	nextAt time.Duration // when the first packet on the wire arrives
 	lastAt time.Duration // when the latest packet arrives; a shorter delay must not let the next one overtake it
+	// dropped counts the packets that have found its queue full.
+	dropped int
 }
 
 // packet is an ACK, which may come with a segment.
@@ -29,6 +31,7 @@ type packet struct {
 	latest   uint32
 	data     segment
 	number   uint32 // of the transmission of data; 0: none
+	hops     int    // the links of socket.via that it has entered
 }
 
 // drops reports whether a full queue drops packets. Otherwise it is a NIC's, and holds its senders back.
@@ -40,6 +43,7 @@ func (l *link) send(p packet) {
 		l.freeAt, l.rate = min(l.freeAt, now+seconds((l.freeAt-now).Seconds()*l.rate/l.Rate)), l.Rate
 	}
 	if l.drops() && (l.freeAt-now).Seconds()*l.Rate+float64(size) > float64(l.Queue) {
+		l.dropped++
 		return
 	}
 	l.freeAt = max(l.freeAt, now-seconds(float64(l.Burst)/l.Rate)) + seconds(float64(size)/l.Rate)
@@ -55,12 +59,17 @@ func (l *link) send(p packet) {
 	}
 }
 
-// deliver hands the first packet on the wire to its socket.
+// deliver hands the first packet on the wire to the next link, or to its socket.
 func (l *link) deliver() {
 	p := l.wire.Pop()
 	l.nextAt = math.MaxInt64
 	if l.wire.Len() > 0 {
 		l.nextAt = l.wire.All()[0].at
+	}
+	if via := p.to.peer.via; p.hops < len(via) {
+		p.hops++
+		via[p.hops-1].send(p)
+		return
 	}
 	p.to.handle(&p)
 }
@@ -69,6 +78,8 @@ func (l *link) deliver() {
 type plane struct {
 	steergen.Rail
 	forward, back link
+	// routes, if set, replace each of those two by a series of links.
+	routes [2][]*link
 }
 
 func newPlane(c *clock, random *rand.Rand, r steergen.Rail) *plane {
@@ -88,7 +99,11 @@ func newPlane(c *clock, random *rand.Rand, r steergen.Rail) *plane {
 
 // connect returns the sender's and the receiver's end of a new connection.
 func (p *plane) connect() (near, far *socket) {
-	near, far = newSocket(&p.forward), newSocket(&p.back)
+	if forth, back := p.routes[0], p.routes[1]; forth != nil {
+		near, far = newSocket(forth[0], forth[1:]...), newSocket(back[0], back[1:]...)
+	} else {
+		near, far = newSocket(&p.forward), newSocket(&p.back)
+	}
 	near.peer, far.peer = far, near
 	return near, far
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"railyard/endpoint/session"
@@ -341,13 +342,15 @@ func (h *host) poll(every time.Duration) {
 }
 
 func (s *site) String() string {
-	line := fmt.Sprintf("%9.4f s", s.now.Seconds()-1)
+	var line strings.Builder
+	fmt.Fprintf(&line, "%9.4f s", s.now.Seconds()-1)
 	for _, h := range s.hosts {
-		line += " ||"
+		line.WriteString(" ||")
 		for i := range s.planes {
 			l := h.Lane(wire.RailID(i))
-			line += fmt.Sprintf(" %.2f Gbit/s%s %d kB |", l.Rate/steergen.Gbit, map[bool]string{false: "+"}[l.Saturated()], l.BytesOut/1000)
+			fmt.Fprintf(&line, " %.2f Gbit/s%s %d kB |", l.Rate/steergen.Gbit, map[bool]string{false: "+"}[l.Saturated()],
+				l.BytesOut/1000)
 		}
 	}
-	return line
+	return line.String()
 }

@@ -31,6 +31,11 @@ type outcome struct {
 	P99 time.Duration
 	// Starved is set if one small call was open during the whole measurement.
 	Starved bool
+	// Resent is the part of the bytes that recalls have sent twice on a campus, and Lost the connections that have failed there.
+	Resent float64
+	Lost   int
+	// Dropped is set if a queue has overflowed there.
+	Dropped bool
 }
 
 // siteWindow returns for how long each phase at a site is measured. Its loads run at least as long before that.

@@ -38,6 +38,7 @@ type transmission struct {
 // socket is one end of a connection. It counts bytes; their contents are the caller's business.
 type socket struct {
 	link   *link
+	via    []*link // those that follow it
 	clock  *clock
 	peer   *socket
 	closed bool
@@ -70,8 +71,12 @@ type socket struct {
 	ackTimer timer
 }
 
-func newSocket(l *link) *socket {
-	s := &socket{link: l, clock: l.clock, early: make(map[int64]int64), mayProbe: true, srtt: 2 * l.Delay, rttvar: l.Delay}
+func newSocket(l *link, via ...*link) *socket {
+	delay := l.Delay
+	for _, next := range via {
+		delay += next.Delay
+	}
+	s := &socket{link: l, via: via, clock: l.clock, early: make(map[int64]int64), mayProbe: true, srtt: 2 * delay, rttvar: delay}
 	s.notSent, s.sharers = notSent, 1
 	s.window = cubic{size: initialWindow, threshold: math.Inf(1)}
 	s.retransmit, s.ackTimer = timer{clock: l.clock, fire: s.timeOut}, timer{clock: l.clock, fire: s.sendAck}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"railyard/endpoint/session"
@@ -56,7 +57,7 @@ type sender struct {
 
 // newNetwork returns a world without senders, and its source of randomness.
 func newNetwork(s steergen.Scenario) (*world, *rand.ChaCha8) {
-	w := &world{clock: clock{now: time.Second}}
+	w := &world{now: time.Second}
 	var seed [32]byte
 	binary.LittleEndian.PutUint64(seed[:], s.Seed)
 	source := rand.NewChaCha8(seed)
@@ -175,10 +176,11 @@ func (w *world) run(d time.Duration, trace func()) {
 func (w *world) lane(id int) *session.Lane { return w.senders[0].ends[0].Lane(wire.RailID(id)) }
 
 func (w *world) String() string {
-	line := fmt.Sprintf("%4.0f s", w.now.Seconds()-1)
+	var line strings.Builder
+	fmt.Fprintf(&line, "%4.0f s", w.now.Seconds()-1)
 	for i := range w.planes {
 		l := w.lane(i)
-		line += fmt.Sprintf(" | weight %.1f, %5.1f Mbit/s, %6d kB", l.Weight(), l.Rate*8/1e6, l.BytesOut/1000)
+		fmt.Fprintf(&line, " | weight %.1f, %5.1f Mbit/s, %6d kB", l.Weight(), l.Rate*8/1e6, l.BytesOut/1000)
 	}
-	return line
+	return line.String()
 }

@@ -4,12 +4,13 @@
 //	go run ./test/sim traffic --seeds 1000
 //	go run ./test/sim traffic --from 17 --seeds 1 --trace
 //
-// The seed selects one of eleven profiles. In churn, nodes join, shut down, crash and restart, sessions break, and senders use several
+// The seed selects one of fourteen profiles. In churn, nodes join, shut down, crash and restart, sessions break, and senders use several
 // addresses for each node. In fairness, floods and a stuck actor compete with large messages. In cycles, actors block while they send to
 // each other. In jobs, short-lived nodes flood a stuck actor. In claims, large messages compete for little memory. In control, stuck actors
 // fill the windows beside a control actor and a future. In frozen, nodes freeze while they have credit. In light, a light sender
 // shares a paused actor with floods. In floating, an address moves from node to node. In flushes, the jobs cannot wait, and flush.
-// In patience, sends without a deadline meet slow and stuck actors. checks.go lists what must hold.
+// In patience, sends without a deadline meet slow and stuck actors. In sparse, nodes whose messages grow when they are decoded meet a
+// congested link. In encoded, large messages grow at stuck actors, and in checkpoints, small ones. checks.go lists what must hold.
 //
 // The nodes here replace the locks, timers and goroutines of package endpoint with events. Each session has one rail that loses nothing:
 // test/sim covers failover.
@@ -31,7 +32,8 @@ func Main(args []string, out io.Writer) int {
 	var chosen seeds.Range
 	chosen.Flags(flags, 300)
 	name := flags.String("profile", "",
-		"churn, fairness, cycles, jobs, claims, control, frozen, light, floating, flushes or patience (default: by seed)")
+		"churn, fairness, cycles, jobs, claims, control, frozen, light, floating, flushes, patience, sparse, encoded or checkpoints "+
+			"(default: by seed)")
 	trace := flags.Bool("trace", false, "print every event")
 	if flags.Parse(args) != nil {
 		return 2

@@ -40,6 +40,8 @@ type sender struct {
 	owed bool
 	// only is set if it sends to the control actor or the future instead.
 	only string
+	// growth is what it expects decoding to add to each byte of its messages.
+	growth uint64
 
 	// pids caches routes and names as a PID does, so it goes on using a route that has been evicted.
 	pids map[[2]string]*pid
@@ -91,7 +93,7 @@ func (s *sender) send(then func()) {
 		r, payload := w.newRecord(s, p, kind, size)
 		c := &call{sender: s, record: r, route: p.route, then: then, began: w.now, deadline: w.now + s.limit, message: outbound.Message{
 			Target: p.target, Type: p.typ, Payload: payload, System: kind == system,
-			Wait: waitModes[kind], Receipt: &r.receipt}}
+			Heap: uint64(size+session.MessageOverhead) * (1 + s.growth), Wait: waitModes[kind], Receipt: &r.receipt}}
 		c.try()
 		return
 	}

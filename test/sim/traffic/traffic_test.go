@@ -14,7 +14,7 @@ import (
 func TestWorldsPassAndReachEveryCase(t *testing.T) {
 	testenv.SkipBelow(t, testenv.Merge)
 	var sum totals
-	for seed := range uint64(24) {
+	for seed := range uint64(2 * len(profiles)) {
 		w := newWorld(seed, nil, nil)
 		require.Nil(t, w.run(), "seed %d", seed)
 		sum.add(w.totals)
@@ -38,5 +38,5 @@ func TestASeedReproducesItsRun(t *testing.T) {
 
 // Three peers freeze while each waits for the memory that a large message needs.
 func TestSilentClaimantsDoNotTakeTurnsAheadOfAHealthyOne(t *testing.T) {
-	require.Nil(t, newWorld(90305, nil, nil).run())
+	require.Nil(t, newWorld(90305, profileNamed("frozen"), nil).run())
 }

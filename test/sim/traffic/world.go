@@ -44,6 +44,7 @@ type totals struct {
 	Held, Waited, Released, Notified, Flushed int
 	Shutdowns, Crashes, Breaks                int
 	Paused, Stalls, Shrunk, Moves, Freezes    int
+	LeftEncoded, Checkpoints                  int
 	Outwaited, GaveUp                         int // sends without a deadline that succeeded after 5 s or more, and that failed
 }
 
@@ -53,7 +54,7 @@ func (t *totals) add(o totals) {
 		t.Held + o.Held, t.Waited + o.Waited, t.Released + o.Released, t.Notified + o.Notified, t.Flushed + o.Flushed,
 		t.Shutdowns + o.Shutdowns, t.Crashes + o.Crashes, t.Breaks + o.Breaks,
 		t.Paused + o.Paused, t.Stalls + o.Stalls, t.Shrunk + o.Shrunk, t.Moves + o.Moves, t.Freezes + o.Freezes,
-		t.Outwaited + o.Outwaited, t.GaveUp + o.GaveUp,
+		t.LeftEncoded + o.LeftEncoded, t.Checkpoints + o.Checkpoints, t.Outwaited + o.Outwaited, t.GaveUp + o.GaveUp,
 	}
 }
 

@@ -51,7 +51,7 @@ func TestOverlappingCutsHaveTheirOwnStalls(t *testing.T) {
 	}
 	gapOf := func(rail int, now time.Duration) float64 {
 		return cuts[rail].complete(b.evidence(cuts[rail], now, func(from, to time.Duration) []report {
-			return []report{{Report: load.Report{Worst: gaps.Worst(from, to, now)}}}
+			return []report{{Worst: gaps.Worst(from, to, now)}}
 		}), nil).GapMs
 	}
 	stall(100*ms, 130*ms)

@@ -140,9 +140,7 @@ export default {
     parts.slow.setAttribute('aria-pressed', String(s.slow));
     say(parts.service, s.started ? `Calls to node c: ${count(s.answered)} answered, ${count(s.failed)} failed, ${count(s.ran_twice)} ran twice, ` +
       `${count(s.retried)} retried. Restarts: ${count(s.restarts)}.` : 'Either button adds a node c, and calls it.');
-    const stall = ms => ms >= 10 ? millis(ms) : '<10 ms';
-    const records = state.records.slice(-5).reverse().map(r => `Cable ${r.rail}, ${r.cut}: ${after('detected', r.detected_ms, 'the rail stayed up')}, ` +
-      `longest stall ${millis(r.gap_ms)} (call ${stall(r.call_gap_ms)}, put ${stall(r.put_gap_ms)}), ${after('rejoined', r.rejoin_ms, 'did not rejoin')}`);
+    const records = state.records.slice(-5).reverse().map(describe);
     if (parts.records.dataset.shown !== records.join('\n')) {
       parts.records.dataset.shown = records.join('\n');
       parts.records.replaceChildren(...records.map(text => make('li', {}, text)));
@@ -155,6 +153,13 @@ export default {
     return {label: cable.fault ? 'Press to heal its cable.' : 'Press to cut its cable.', run: () => toggle(cable)};
   },
 };
+
+function describe(r) {
+  const stall = ms => ms >= 10 ? millis(ms) : '<10 ms';
+  const detected = r.already_down ? 'the rail was already down' : after('detected', r.detected_ms, 'the rail stayed up');
+  const rejoined = r.cut_again ? 'then cut again' : after('rejoined', r.rejoin_ms, 'did not rejoin');
+  return `Cable ${r.rail}, ${r.cut}: ${detected}, longest stall ${stall(r.gap_ms)} (call ${stall(r.call_gap_ms)}, put ${stall(r.put_gap_ms)}), ${rejoined}`;
+}
 
 const after = (what, ms, otherwise) => ms === null ? otherwise : `${what} within ${millis(ms)}`;
 const plural = (n, noun) => `${count(n)} ${noun}${n === 1 ? '' : 's'}`;

@@ -100,9 +100,16 @@ func (p *printer) record(r Record) {
 }
 
 func describe(r Record) string {
+	detected, rejoined := "detected "+since(r.DetectedMs), "rejoined "+since(r.RejoinMs)
+	if r.AlreadyDown {
+		detected = "already down"
+	}
+	if r.CutAgain {
+		rejoined = "then cut again"
+	}
 	// What matters most comes first: a table clips the rest.
-	text := fmt.Sprintf("rail %d %s: detected %s, stall %.0f ms (call %s, put %s), rejoined %s; %.1f kB in flight", r.Rail, r.Cut,
-		since(r.DetectedMs), r.GapMs, stall(r.CallGapMs), stall(r.PutGapMs), since(r.RejoinMs), float64(r.InFlight)/1e3)
+	text := fmt.Sprintf("rail %d %s: %s, stall %.0f ms (call %s, put %s), %s; %.1f kB in flight", r.Rail, r.Cut,
+		detected, r.GapMs, stall(r.CallGapMs), stall(r.PutGapMs), rejoined, float64(r.InFlight)/1e3)
 	if r.GapOf != "" {
 		text += ", worst: " + r.GapOf
 	}

@@ -28,15 +28,18 @@ type Record struct {
 	// DetectedMs is from the cut until either node took the rail for suspect or down; DetectedBy says how.
 	DetectedMs *float64 `json:"detected_ms"`
 	DetectedBy string   `json:"detected_by"`
-	// GapMs is the worst standstill of a single actor pair or put behind the cut; GapOf says whose. While cuts overlap, stalls
-	// count toward the newest.
+	// AlreadyDown is set if the rail did not work when it was cut. DetectedMs is 0 then.
+	AlreadyDown bool `json:"already_down,omitempty"`
+	// GapMs is the worst standstill of a single actor pair, call or put behind the cut; GapOf says whose. While cuts overlap,
+	// stalls count toward the newest.
 	GapMs float64 `json:"gap_ms"`
 	GapOf string  `json:"gap_of"`
 	// CallGapMs and PutGapMs are the longest that a call and a put have waited since the cut. Under 10 ms they may be 0.
 	CallGapMs float64 `json:"call_gap_ms"`
 	PutGapMs  float64 `json:"put_gap_ms"`
-	// RejoinMs is from the heal until the rail carried bytes again.
+	// RejoinMs is from the heal until the rail worked again and, in a script, carried bytes. CutAgain is set if the next cut came first.
 	RejoinMs *float64 `json:"rejoin_ms"`
+	CutAgain bool     `json:"cut_again,omitempty"`
 	// Local and Remote are the devices that the framework named when it detected the cut, Cause is what it said.
 	Local  string  `json:"local"`
 	Remote string  `json:"remote"`
@@ -55,6 +58,8 @@ type cut struct {
 	end      time.Duration // of the time that the cut answers for
 	late     bool          // it was healed and did not come back
 	ordered  time.Duration // when the script asked for it; at is when it struck
+	struck   bool          // at is final
+	failure  *sign         // how node a's rail first looked when it did not work; nil: it has worked throughout
 	later    []*cut        // those ordered while this one was open, in order
 }
 
@@ -62,24 +67,31 @@ type cut struct {
 type seen struct {
 	works   bool   // up, or in probation
 	carried uint64 // bytes that its cable has handed over
+	failure sign   // its state, if it does not work
 }
 
 // book keeps the cuts that are not yet complete. Safe from any goroutine.
 //
 // Invariant: at most one open cut a rail.
 type book struct {
-	mu   sync.Mutex
-	open []*cut // nil: none; by rail
+	// enough is how many bytes a rail must carry to have rejoined.
+	enough uint64
+
+	mu        sync.Mutex
+	open      []*cut          // nil: none; by rail
+	downSince []time.Duration // 0: it works; by rail
 }
 
-func newBook(rails int) *book { return &book{open: make([]*cut, rails)} }
+func newBook(rails int) *book {
+	return &book{enough: carriedEnough, open: make([]*cut, rails), downSince: make([]time.Duration, rails)}
+}
 
 // begin notes a cut that is about to be made. The result is the rail's earlier one, if that was still open: it ends here.
 func (b *book) begin(c *cut) (superseded *cut) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if old := b.open[c.record.Rail]; old != nil {
-		old.end = c.at
+		old.end, old.record.CutAgain = c.at, old.rejoined == 0
 		superseded = old
 	}
 	b.open[c.record.Rail] = c
@@ -124,7 +136,7 @@ func (b *book) periods(c *cut, now time.Duration) (list []load.Span) {
 func (b *book) struck(c *cut, at time.Duration, blow faultproxy.CutResult) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	c.at = at
+	c.at, c.struck = at, true
 	c.record.InFlight = blow.InFlight
 }
 
@@ -142,7 +154,7 @@ func (b *book) cutOf(rail int) *cut {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if c := b.open[rail]; c != nil {
-		return &cut{at: c.at, record: c.record}
+		return &cut{at: c.at, record: c.record, failure: c.failure}
 	}
 	return nil
 }
@@ -154,22 +166,36 @@ func (b *book) isOpen(rail int) bool {
 	return b.open[rail] != nil
 }
 
-// look takes note of the rails and gives the cuts that are complete, which are forgotten.
+// look records how the rails were just before now, and returns the cuts that are complete, which are forgotten.
 func (b *book) look(now time.Duration, rails []seen) []*cut {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var complete []*cut
 	for i, c := range b.open {
+		b.noteFailure(now, i, rails[i])
 		if c == nil || c.healed == 0 {
 			continue
 		}
-		c.look(now, rails[i])
+		c.look(now, rails[i], b.enough)
 		if c.end != 0 && now >= c.end {
 			complete = append(complete, c)
 			b.open[i] = nil
 		}
 	}
 	return complete
+}
+
+// noteFailure records that a rail does not work. Events alone would miss a rail that is already down, or drained.
+func (b *book) noteFailure(now time.Duration, i int, rail seen) {
+	if rail.works {
+		b.downSince[i] = 0
+		return
+	}
+	b.downSince[i] = cmp.Or(b.downSince[i], now)
+	if c := b.open[i]; c != nil && c.struck && c.failure == nil {
+		c.failure = new(rail.failure)
+		c.failure.At = b.downSince[i]
+	}
 }
 
 // endAll ends the cuts that are still open, and returns them.
@@ -185,7 +211,7 @@ func (b *book) endAll(now time.Duration) (ended []*cut) {
 	return ended
 }
 
-func (c *cut) look(now time.Duration, rail seen) {
+func (c *cut) look(now time.Duration, rail seen, enough uint64) {
 	switch {
 	case c.rejoined != 0 || c.end != 0:
 	case !rail.works:
@@ -195,7 +221,7 @@ func (c *cut) look(now time.Duration, rail seen) {
 		}
 	case !c.works:
 		c.works, c.mark = true, rail.carried
-	case rail.carried-c.mark >= carriedEnough:
+	case rail.carried-c.mark >= enough:
 		c.rejoined = now
 		c.end = now + settle
 	case now-c.healed > rejoinWait: // it works, they say, and carries nothing
@@ -210,6 +236,7 @@ func (c *cut) complete(halves []report, ofRail func(sign) bool) Record {
 	var first *sign
 	for _, h := range halves {
 		r.worst(h.Worst)
+		r.worst(h.WorstCall)
 		r.CallGapMs = max(r.CallGapMs, units.Millis(h.WorstCall.Length()))
 		r.PutGapMs = max(r.PutGapMs, units.Millis(h.WorstPut.Length()))
 		for _, s := range h.Signs {
@@ -221,8 +248,12 @@ func (c *cut) complete(halves []report, ofRail func(sign) bool) Record {
 			}
 		}
 	}
+	r.AlreadyDown = c.failure != nil && c.failure.At < c.at
+	if first == nil || r.AlreadyDown {
+		first = c.failure
+	}
 	if first != nil {
-		r.DetectedMs, r.DetectedBy = millis(first.At-c.at), first.Kind
+		r.DetectedMs, r.DetectedBy = millis(max(first.At-c.at, 0)), first.Kind
 		r.Local, r.Remote, r.Cause = first.Local, first.Remote, first.Cause
 	}
 	if c.rejoined != 0 {

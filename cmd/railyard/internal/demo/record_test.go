@@ -14,7 +14,7 @@ import (
 const ms = time.Millisecond
 
 // rails gives what the monitor sees of two rails, of which the second is looked at.
-func rails(works bool, carried uint64) []seen { return []seen{{}, {works, carried}} }
+func rails(works bool, carried uint64) []seen { return []seen{{}, {works: works, carried: carried}} }
 
 func TestCutIsCompleteWhenTheRailCarriesAgain(t *testing.T) {
 	b := newBook(2)
@@ -41,7 +41,7 @@ func TestCutIsCompleteWhenTheRailCarriesAgain(t *testing.T) {
 	assert.EqualValues(t, 77, r.InFlight)
 	assert.InDelta(t, 100, *r.RejoinMs, 0)
 	assert.InDelta(t, 900, r.CutMs, 0)
-	assert.Nil(t, r.DetectedMs)
+	assert.InDelta(t, 950, *r.DetectedMs, 0, "when it was first seen not to work")
 	assert.False(t, c.late)
 }
 
@@ -75,15 +75,40 @@ func TestSecondCutEndsTheFirst(t *testing.T) {
 	require.Equal(t, first, b.begin(second))
 	r := first.complete(nil, nil)
 	assert.Nil(t, r.RejoinMs)
+	assert.True(t, r.CutAgain)
 	assert.InDelta(t, 40, r.CutMs, 0)
 	assert.False(t, first.late)
+}
+
+// A rail that is already down, or drained, publishes no event about a cut.
+func TestRecordFollowsTheRailsStateWithoutEvents(t *testing.T) {
+	for downFrom, want := range map[time.Duration]string{
+		50 * ms: "already down", 95 * ms: "already down", 130 * ms: "detected after 30 ms", time.Hour: "detected never",
+	} {
+		b, c := newBook(1), &cut{at: 90 * ms}
+		b.enough = 0
+		steps := map[time.Duration]func(){
+			90 * ms:  func() { b.begin(c) },
+			100 * ms: func() { b.struck(c, 100*ms, faultproxy.CutResult{}) },
+			200 * ms: func() { b.healed(0, 200*ms) },
+		}
+		var done []*cut
+		for now := 5 * ms; now < time.Second; now += 5 * ms {
+			if step := steps[now]; step != nil {
+				step()
+			}
+			done = append(done, b.look(now, []seen{{works: now < downFrom || now >= 200*ms}})...)
+		}
+		require.Equal(t, []*cut{c}, done)
+		assert.Regexp(t, want+", .* rejoined after 5 ms", describe(c.complete(nil, nil)))
+	}
 }
 
 func TestRecordTakesTheFirstSignAndTheWorstGap(t *testing.T) {
 	c := &cut{at: 100 * ms, healed: 500 * ms, rejoined: 700 * ms}
 	halves := []report{
 		{
-			Report: load.Report{Worst: load.Span{Stream: "pair 1", From: 100 * ms, To: 250 * ms}},
+			Worst: load.Span{Stream: "pair 1", From: 100 * ms, To: 250 * ms},
 			Signs: []sign{
 				{At: 90 * ms, Kind: "RailSuspect", Local: "mine", Cause: "before the cut"},
 				{At: 120 * ms, Kind: "RailDown", Local: "other"},
@@ -91,7 +116,7 @@ func TestRecordTakesTheFirstSignAndTheWorstGap(t *testing.T) {
 			},
 		},
 		{
-			Report: load.Report{Worst: load.Span{Stream: "put 2", From: 100 * ms, To: 300 * ms}},
+			Worst: load.Span{Stream: "put 2", From: 100 * ms, To: 300 * ms},
 			Signs: []sign{
 				{At: 110 * ms, Kind: "RailUp", Local: "mine"},
 				{At: 150 * ms, Kind: "RailSuspect", Local: "mine", Remote: "theirs", Cause: "silence"},

@@ -97,6 +97,7 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 	r := &run{options: o, book: newBook(o.Rails), printer: newPrinter(o.Screen, o.JSON)}
 	if o.Page != "" {
 		r.live = newLive()
+		r.book.enough = 0 // the page can stop the load and drain a rail, and a rail that works then carries nothing
 	}
 	r.summary = Summary{Rails: o.Rails, Pairs: o.Pairs, Seed: o.Seed, Broken: []string{}}
 	if o.Sabotage != sabotage.None {
@@ -296,7 +297,8 @@ func (r *run) awaitSabotage(ctx context.Context) error {
 // monitor sees cuts to their ends.
 func (r *run) monitor(ctx context.Context) {
 	for sleep(ctx, 5*time.Millisecond) == nil {
-		for _, c := range r.book.look(clock.Now(), r.look()) {
+		rails := r.look()
+		for _, c := range r.book.look(clock.Now(), rails) {
 			r.finish(c)
 		}
 	}
@@ -308,6 +310,10 @@ func (r *run) look() []seen {
 	for _, status := range r.a.endpoint.Rails() {
 		if i := r.railOf(status.Local, status.Remote); i >= 0 {
 			rails[i].works = status.State == rail.Up || status.State == rail.Probation
+			rails[i].failure = sign{Kind: rail.RailDown.String(), Local: status.Local, Remote: status.Remote, Cause: status.Reason}
+			if status.State == rail.Suspect {
+				rails[i].failure.Kind = rail.RailSuspect.String()
+			}
 		}
 	}
 	for i, c := range r.cables {

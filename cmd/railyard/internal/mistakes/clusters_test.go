@@ -39,6 +39,7 @@ var clusters = []connectionMistake{
 		remote.NewRemote(n.ActorSystem(), remote.Configure(loopback, 0))
 		n.ActorSystem().ProcessRegistry.Address = loopback + ":1" // as the remote's Start does; that would race with the node's goroutines
 		n.ActorSystem().EventStream.Publish(new(cluster.ClusterTopology))
+		<-s.untilLogged(n, "a gRPC remote has replaced").Done()
 		s.logs(n.log.FilterLevelExact(zap.WarnLevel))
 	}},
 	{"A copied configuration keeps Advertise", func(s *site) {

@@ -53,6 +53,7 @@ var connections = []connectionMistake{
 	{"The client requires TLS, and the server has none", func(s *site) {
 		server := s.server(actors.Config{})
 		s.failToConnect(s.secured(s.ca, loopback, 0), server.Address())
+		<-s.untilLogged(server, "invalid handshake").Done()
 		s.logs(server.log.FilterMessageSnippet("invalid handshake"), "error")
 	}},
 	{"railyard check lacks the TLS flags", func(s *site) {
@@ -116,6 +117,7 @@ func (s *site) expireDuringSession() {
 	<-s.untilLogged(client, "incompatible").Done()
 	s.returns(s.t, errorOf(client.Ask(s.untilLogged(client, "incompatible"), actor.NewPID(server.Address(), "store"), hello)))
 	s.lines[0] = regexp.MustCompile(`for \w+s`).ReplaceAllString(s.lines[0], "for TIME")
+	<-s.untilLogged(client, "rail down").Done()
 	s.logs(client.log.FilterMessage("rail down"), "error")
 	// The text depends on whether the reader or a heartbeat's write meets the reset first, and on which of them reports it.
 	s.lines[1] = strings.NewReplacer("closed by", "reset by", "broken pipe", "connection reset by peer").Replace(s.lines[1])

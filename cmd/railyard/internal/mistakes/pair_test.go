@@ -70,6 +70,12 @@ func (p *pair) configure(node int, cfg *actors.Config) {
 	}
 }
 
+// logs is that of the entry, once the nodes' queues are empty.
+func (p *pair) logs(lines *observer.ObservedLogs, fields ...string) {
+	synctest.Wait()
+	p.entry.logs(lines, fields...)
+}
+
 func (p *pair) got(err error) { p.returns(p.t, err) }
 
 func (p *pair) within(limit time.Duration) context.Context {

@@ -92,7 +92,11 @@ func target(t *testing.T, o ServeOptions) (address string, stop func() error) {
 		}
 		return err
 	}
-	t.Cleanup(func() { assert.NoError(t, stop()) })
+	t.Cleanup(func() {
+		if !done { // otherwise the test has judged the result
+			assert.NoError(t, stop())
+		}
+	})
 	select {
 	case address = <-ready:
 	case err := <-ended:
@@ -150,7 +154,11 @@ func TestTargetThatLeavesIsAnErrorAndNoHang(t *testing.T) {
 			o.Test, o.To, o.Local, o.Time = name, address, []string{"127.0.0.1"}, time.Minute
 			ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 			defer cancel()
-			o.Progress = func(string) { _ = stop() }
+			o.Progress = func(string) {
+				if err := stop(); err != nil { // an echo may be on its way
+					assert.ErrorContains(t, err, "lost during the shutdown")
+				}
+			}
 			began := time.Now()
 			r, err := Run(ctx, o)
 			require.Error(t, err)

@@ -38,7 +38,7 @@ func TestTCPKeepsTheGuaranteesButDoesNotPassForRDMA(t *testing.T) {
 }
 
 func TestALateByteIsSeen(t *testing.T) {
-	c := &checker{Options: Options{To: serving(t, loopback...).Address()}, node: serving(t, loopback...)}
+	c := &checker{To: serving(t, loopback...).Address(), node: serving(t, loopback...)}
 	require.NoError(t, c.connect(t.Context()))
 	defer c.control.Close()
 	require.NoError(t, c.untouched())

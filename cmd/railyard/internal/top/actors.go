@@ -9,14 +9,14 @@ import (
 	"railyard/snapshot"
 )
 
-// name returns a peer's name, or its address if it is not connected.
+// name returns a peer's name, or its address if that is not known.
 func (f *Frame) name(address string) string {
 	for i := range f.Node.Endpoints {
 		if e := &f.Node.Endpoints[i]; e.Peer == address {
 			return e.Name
 		}
 	}
-	return address
+	return cmp.Or(f.Node.PastNames[address], address)
 }
 
 // problems draws the node's overall state.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"railyard/snapshot"
 )
@@ -50,13 +51,14 @@ func members(n *snapshot.Node) section {
 		since := span(max(n.At.Sub(m.Since), 0))
 		rows = append(rows, fmt.Sprintf(row, pad(clip(m.Address, width), width, true), m.State, since, m.Since.Format("Jan _2 15:04:05")))
 	}
-	heading := fmt.Sprintf(row, pad(fmt.Sprintf("MEMBERS (%d)", len(n.Members)), width, true), "STATE", "FOR", "SINCE")
+	var heading strings.Builder
+	fmt.Fprintf(&heading, row, pad(fmt.Sprintf("MEMBERS (%d)", len(n.Members)), width, true), "STATE", "FOR", "SINCE")
 	for _, state := range slices.Backward(troubles) {
 		if byState[state] > 0 {
-			heading += fmt.Sprintf("  (%d %s)", byState[state], state)
+			fmt.Fprintf(&heading, "  (%d %s)", byState[state], state)
 		}
 	}
-	return section{heading: heading, rows: rows, optional: true}
+	return section{heading: heading.String(), rows: rows, optional: true}
 }
 
 // grains returns this member's kinds of grains: first those with the most failed starts, then those with the most grains.

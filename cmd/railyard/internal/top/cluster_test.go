@@ -13,7 +13,7 @@ import (
 )
 
 func TestClusterLineShowsRemovalsAndTheQuorum(t *testing.T) {
-	d := &drawing{Screen: Screen{Width: 200}}
+	d := &drawing{Width: 200}
 	d.cluster(new(snapshot.Cluster))
 	require.Empty(t, d.lines)
 	c := snapshot.Cluster{Name: "shop", Members: 4, Quorum: 3, Answering: 2, Failed: 5, Left: 6, QuorumLosses: 7}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestMemoryLineNamesTheLargestHolders(t *testing.T) {
-	d := &drawing{Screen: Screen{Width: 200}}
+	d := &drawing{Width: 200}
 	d.memory(snapshot.Memory{})
 	require.Empty(t, d.lines)
 	d.memory(snapshot.Memory{Limit: 512 << 20, Messages: 130 << 20, Streams: 1e3, PausedActors: 1,

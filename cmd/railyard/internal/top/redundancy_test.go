@@ -9,7 +9,7 @@ import (
 )
 
 func TestIndependentPathsAreShownFewestFirst(t *testing.T) {
-	d := &drawing{Screen: Screen{Width: 80}}
+	d := &drawing{Width: 80}
 	d.redundancy([]snapshot.Endpoint{{Name: "a", IndependentPaths: 2}, {Name: "b", IndependentPaths: 1}})
 	require.Equal(t, []string{"independent paths: 1 to b, 2 to a"}, d.lines)
 }

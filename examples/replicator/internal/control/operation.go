@@ -25,6 +25,7 @@ const (
 	Grow     = "grow"
 	Verify   = "verify"
 	Evict    = "evict"
+	Admit    = "admit"
 )
 
 // Request asks a node for an administrative operation.

@@ -114,7 +114,7 @@ func TestNoVoteWithoutALog(t *testing.T) {
 		}
 		peer := raft.RPCHeader{ID: []byte("peer")}
 		assert.True(t, passes(&raft.AppendEntriesRequest{RPCHeader: peer}))
-		assert.False(t, passes(&raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ID: []byte("other")}}))
+		assert.False(t, passes(&raft.AppendEntriesRequest{ID: []byte("other")}))
 		assert.False(t, passes(&raft.RequestVoteRequest{RPCHeader: peer}))
 		first := c.Configured()
 		require.NoError(t, c.Reset(&first))

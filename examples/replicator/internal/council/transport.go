@@ -132,7 +132,7 @@ func (t *transport) RequestPreVote(id raft.ServerID, to raft.ServerAddress, q *r
 // callElection does the last step of a leadership transfer, without Raft's main loop. If it fails, the followers time out.
 func (t *transport) callElection(successors []replica.Name) {
 	self := []byte(t.LocalAddr())
-	q := raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: self, Addr: self}}
+	q := raft.TimeoutNowRequest{ProtocolVersion: raft.ProtocolVersionMax, ID: self, Addr: self}
 	for _, n := range successors {
 		if t.TimeoutNow(raft.ServerID(n), raft.ServerAddress(n), &q, new(raft.TimeoutNowResponse)) == nil {
 			return

@@ -115,7 +115,8 @@ func (t *trial) quorum(ctx context.Context) (*side, func(), error) {
 	}
 	socket := filepath.Join(t.cfg.Dir, "quorum.sock")
 	args := []string{"--nbd-server", "addr.type=unix,addr.path=" + socket}
-	votes := "driver=quorum,node-name=q,vote-threshold=2"
+	var votes strings.Builder
+	votes.WriteString("driver=quorum,node-name=q,vote-threshold=2")
 	free, err := ports.Free(nodes)
 	if err != nil {
 		return nil, nil, err
@@ -131,9 +132,9 @@ func (t *trial) quorum(ctx context.Context) (*side, func(), error) {
 		all = append(all, h)
 		child := fmt.Sprintf("driver=nbd,server.type=inet,server.host=127.0.0.1,server.port=%s,node-name=c%d", port, i)
 		args = append(args, "--blockdev", child)
-		votes += fmt.Sprintf(",children.%d=c%d", i, i)
+		fmt.Fprintf(&votes, ",children.%d=c%d", i, i)
 	}
-	args = append(args, "--blockdev", votes, "--export", "type=nbd,id=e,node-name=q,name="+volume+",writable=on")
+	args = append(args, "--blockdev", votes.String(), "--export", "type=nbd,id=e,node-name=q,name="+volume+",writable=on")
 	h, err := t.spawn(ctx, socket, "qemu-storage-daemon", args...)
 	if err != nil {
 		stop()

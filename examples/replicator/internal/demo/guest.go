@@ -106,6 +106,16 @@ func (t *trial) startVM(ctx context.Context, at *machine, incoming bool) (*vm, e
 
 func (v *vm) file(name string) string { return filepath.Join(v.dir, name) }
 
+// quit ends the process as an operator would. It then disconnects from its node, which stays open to later guests.
+func (v *vm) quit() {
+	if _, err := v.execute("quit", ""); err == nil {
+		kill := time.AfterFunc(longest, func() { _ = v.process.cmd.Process.Kill() })
+		_ = v.process.cmd.Wait()
+		kill.Stop()
+	}
+	v.close()
+}
+
 // close kills the process, if it still runs.
 func (v *vm) close() {
 	if v.monitor != nil {

@@ -169,6 +169,10 @@ func (t *trial) failover(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		// fio drops its connection without NBD's disconnect, so its node is barred once another takes writes. The next round may use it.
+		if err := t.command(ctx, replica, "admit", string(primary.address)); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ func (t *trial) travel(ctx context.Context, exclusive bool) error {
 			return err
 		}
 		steps, err := source.migrate(ctx, target, exclusive)
-		source.close()
+		source.quit()
 		from := source.node
 		source = target
 		if err != nil {
@@ -80,7 +80,7 @@ func (t *trial) travel(ctx context.Context, exclusive bool) error {
 		return fmt.Errorf("%w: the volume does not hold the guest's %d writes", ErrTrial, total)
 	}
 	t.say("exclusive=%-5v %d writes verified", exclusive, total)
-	source.close()
+	source.quit()
 	for _, target := range []*machine{away, home} {
 		if err := t.resumeDeep(ctx, home, target, exclusive); err != nil {
 			return err
@@ -162,7 +162,7 @@ func (v *vm) migrate(ctx context.Context, target *vm, exclusive bool) (int, erro
 		case steps > 1: // the target may report the source's last write
 			return 0, fmt.Errorf("%w: the target has written %d times while the source was connected", ErrTrial, steps)
 		}
-		v.close()
+		v.quit()
 	}
 	if err := target.awaitRound(ctx); err != nil {
 		return 0, err

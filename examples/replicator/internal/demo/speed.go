@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"railyard/examples/replicator/internal/fio"
@@ -92,7 +93,8 @@ func (t *trial) durableQuorum(ctx context.Context) (at string, stop func(), err 
 		}
 		return err
 	}
-	options := "driver=quorum,vote-threshold=2,read-pattern=fifo"
+	var options strings.Builder
+	options.WriteString("driver=quorum,vote-threshold=2,read-pattern=fifo")
 	for i := range nodes {
 		image := filepath.Join(t.cfg.Dir, fmt.Sprint("copy", i))
 		if err := system("fallocate", "--length", fmt.Sprint(t.cfg.Size), image); err != nil {
@@ -101,9 +103,10 @@ func (t *trial) durableQuorum(ctx context.Context) (at string, stop func(), err 
 		if err := serve(image+".sock", "--format=raw", "--cache=writethrough", image); err != nil {
 			return "", stop, err
 		}
-		options += fmt.Sprintf(",children.%[1]d.driver=nbd,children.%[1]d.server.type=unix,children.%[1]d.server.path=%[2]s.sock", i, image)
+		fmt.Fprintf(&options, ",children.%[1]d.driver=nbd,children.%[1]d.server.type=unix,children.%[1]d.server.path=%[2]s.sock",
+			i, image)
 	}
 	socket := filepath.Join(t.cfg.Dir, "quorum.sock")
-	err = serve(socket, "--image-opts", options)
+	err = serve(socket, "--image-opts", options.String())
 	return uri("", socket), stop, err
 }

@@ -59,7 +59,7 @@ func Try(ctx context.Context, what Trial, count int, cfg Config) (err error) {
 		return err
 	}
 	defer func() { err = clean(err) }()
-	t := &trial{story: story{cfg: cfg}, count: count}
+	t := &trial{cfg: cfg, count: count}
 	do := map[Trial]func(context.Context) error{
 		Pauses: t.pauses, Kills: t.kills, Late: t.late, Beside: t.beside, Upgrade: t.preserving(t.upgrade),
 		Replace: t.preserving(t.replace), Grow: t.preserving(t.grow), Handovers: t.preserving(t.handovers),

@@ -23,13 +23,16 @@ var (
 // request asks a member for a report, and to begin at most one thing.
 type request struct {
 	ID          uint64
-	Epoch       uint64 // that the next five are meant for
+	Epoch       uint64 // that all but Room are meant for
 	Handover    *replica.Handover
 	Reconfigure *replica.Reconfigure
 	Verify      bool
-	StopVerify  bool   `json:",omitempty"`
-	Evict       uint64 `json:",omitempty"` // a connection's token
-	Room        uint64 // the size that the store should be able to grow to
+	StopVerify  bool         `json:",omitempty"`
+	Evict       uint64       `json:",omitempty"` // a connection's token; see replica.Evict for the next two
+	EvictAt     replica.Name `json:",omitempty"`
+	EvictNewest uint64       `json:",omitempty"`
+	Admit       replica.Name `json:",omitempty"`
+	Room        uint64       // the size that the store should be able to grow to
 }
 
 // input returns what the request asks of the protocol, or nil.
@@ -44,7 +47,9 @@ func (q *request) input() replica.Input {
 	case q.StopVerify:
 		return replica.Verify{Stop: true}
 	case q.Evict != 0:
-		return replica.Evict{Token: q.Evict}
+		return replica.Evict{Token: q.Evict, Node: q.EvictAt, Newest: q.EvictNewest}
+	case q.Admit != "":
+		return replica.Readmit{Node: q.Admit}
 	}
 	return nil
 }

@@ -54,16 +54,35 @@ func (m *Member) Resign(ctx context.Context) error {
 	return errors.Join(err, m.cfg.Council.Resign(ctx))
 }
 
-// Evict revokes the right of a connection to write, and returns once none of its writes can land.
-func (m *Member) Evict(ctx context.Context, token uint64) error {
+// Evict revokes the right of a connection to write, bars its node, and returns once none of its writes can land.
+func (m *Member) Evict(ctx context.Context, e replica.Evict) error {
 	j := &job{m: m}
 	return j.watch(ctx, func(r *report) (bool, error) {
 		s := &r.Status
-		if slices.Contains(s.Revoked, token) {
+		if slices.Contains(s.Revoked, e.Token) {
 			return s.RevokedStored, nil
 		}
 		j.show(Progress{Step: "evicting"})
-		return false, j.prompt(ctx, r, request{Evict: token})
+		return false, j.prompt(ctx, r, request{Evict: e.Token, EvictAt: e.Node, EvictNewest: e.Newest})
+	})
+}
+
+// Admit lets a node take the writes of new connections again, after a client was evicted or replaced there.
+func (m *Member) Admit(ctx context.Context, n replica.Name) error {
+	j, barred := &job{m: m}, false
+	return j.watch(ctx, func(r *report) (bool, error) {
+		switch s := &r.Status; {
+		case slices.Contains(s.Barred, n):
+			barred = true
+			j.show(Progress{Step: "admitting"})
+			return false, j.prompt(ctx, r, request{Admit: n})
+		case barred:
+			return s.RevokedStored, nil
+		case !slices.Contains(r.Roster.All(), n):
+			return true, fmt.Errorf("%w: %q is not among the members %v", ErrRefused, n, r.Roster.All())
+		default:
+			return true, nil
+		}
 	})
 }
 

@@ -53,6 +53,9 @@ func (m *Member) carryOut(effect replica.Effect) {
 		m.operations.answer(e)
 	case replica.Probe:
 		if verdict, ok := m.cfg.Clients.Probe(e); ok {
+			if m.cfg.Clients.HasQuit(e.Token) {
+				m.own = append(m.own, replica.Quit{Token: e.Token})
+			}
 			m.own = append(m.own, replica.Probed{Round: e.Round, Verdict: verdict})
 		}
 	case replica.Propose:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"railyard/examples/replicator/internal/replica"
@@ -78,11 +79,11 @@ func (j *job) watch(ctx context.Context, step func(*report) (done bool, err erro
 }
 
 func (j *job) cause() string {
-	text := ""
+	var text strings.Builder
 	for _, w := range j.m.Status().Waiting {
-		text += fmt.Sprintf(": %s (%s)", w.Reason, w.Remedy)
+		fmt.Fprintf(&text, ": %s (%s)", w.Reason, w.Remedy)
 	}
-	return text
+	return text.String()
 }
 
 func (j *job) pause(ctx context.Context) error {

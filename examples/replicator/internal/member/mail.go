@@ -85,6 +85,7 @@ func (m *Member) openControl(l letter) (err error) {
 	case kindClients:
 		if m.cfg.Clients != nil {
 			err = m.cfg.Clients.Heard(string(l.from), l.content)
+			m.followHolder()
 		}
 	case kindRequest:
 		var q request
@@ -106,6 +107,7 @@ func (m *Member) announceClients(revoked []uint64) {
 		return
 	}
 	m.cfg.Clients.Bar(revoked)
+	m.followHolder()
 	list, err := m.cfg.Clients.Outgoing()
 	if err != nil {
 		m.cfg.Log.Error("cannot encode the list of clients", zap.Error(err))
@@ -115,6 +117,13 @@ func (m *Member) announceClients(revoked []uint64) {
 	}
 	for _, h := range m.core.Admitted() {
 		m.post(h.Name, kindClients, list)
+	}
+}
+
+// followHolder notifies the protocol if the client that wrote last has closed its connection.
+func (m *Member) followHolder() {
+	if holder := m.core.Holder(); holder != 0 && m.cfg.Clients.HasQuit(holder) {
+		m.step(replica.Quit{Token: holder})
 	}
 }
 

@@ -77,6 +77,7 @@ type Member struct {
 	proposals  *proposals
 	beat       notice
 	roster     notice
+	clients    notice                     // one of this node's has come or gone
 	done       notice                     // the store has made something durable, or, at LevelB, carried it out
 	settled    chan struct{}              // it has, and nobody has noticed; room for one
 	lone       bool                       // there is one processor
@@ -108,8 +109,8 @@ type staged struct {
 	memory []byte
 }
 
-// Start runs a member with what its store has. The error wraps ErrState, ErrMoved, ErrRefused or replica.ErrSettings, or is of the
-// store, the council or the mailbox.
+// Start runs a member with what its store has. The error wraps ErrState, ErrMoved, ErrExists, ErrRefused or replica.ErrSettings, or is
+// of the store, the council or the mailbox.
 func Start(cfg Config) (*Member, error) {
 	if cfg.Log == nil {
 		cfg.Log = zap.NewNop()
@@ -211,16 +212,22 @@ func (m *Member) gather() {
 	}
 }
 
-// watch says when time has passed, and when the council has agreed on something.
+// watch says when time has passed, when the council has agreed on something, and when a client has come or gone.
 func (m *Member) watch() {
 	beat := time.NewTicker(m.cfg.Settings.Beat)
 	defer beat.Stop()
+	var clientNews <-chan struct{}
+	if m.cfg.Clients != nil && !m.scout {
+		clientNews = m.cfg.Clients.News()
+	}
 	for {
 		select {
 		case <-beat.C:
 			m.nudge(&m.beat)
 		case <-m.cfg.News:
 			m.nudge(&m.roster)
+		case <-clientNews:
+			m.nudge(&m.clients)
 		case <-m.ctx.Done():
 			return
 		}
@@ -284,6 +291,8 @@ func (m *Member) noticed(n *notice) {
 		}
 		m.tellSelf()
 		m.publish()
+	case &m.clients:
+		m.announceClients(nil)
 	case &m.roster:
 		m.followCouncil()
 		m.publish()

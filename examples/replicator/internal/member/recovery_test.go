@@ -252,7 +252,7 @@ func testDirectoryTrouble(t *testing.T) {
 
 	a.Close()
 	a.Member = nil
-	require.NoError(t, (&stored{State: replica.State{Format: replica.Format + 1}}).save(a.parts.Store))
+	require.NoError(t, (&stored{Format: replica.Format + 1}).save(a.parts.Store))
 	a.stop()
 	require.ErrorIs(t, a.try(), ErrState)
 }

@@ -16,6 +16,10 @@ import (
 // ErrMoved is wrapped by the error of Start if the store belongs to a member with another address.
 var ErrMoved = errors.New("the data directory belongs to a member with another address")
 
+// ErrExists is the error of Start if Config.Fresh is set, but the store belongs to a volume.
+var ErrExists = errors.New("the data directory already belongs to a volume: remove --new, " +
+	"which would create an empty one if the node ever started without its disk")
+
 // stored is what a member keeps as the state of its store.
 type stored struct {
 	replica.State
@@ -65,6 +69,9 @@ func prepare(cfg *Config) (stored, error) {
 	if !cfg.ForceSurvivor { // which may yet be refused
 		s.Self = cfg.Settings.Self
 	}
+	if cfg.Fresh && !s.Founding() {
+		return s, ErrExists
+	}
 	configured := cfg.Council.Configured()
 	differs := !slices.Equal(cfg.Council.Roster().Members, configured.Members)
 	switch {
@@ -78,9 +85,6 @@ func prepare(cfg *Config) (stored, error) {
 	}
 	if err != nil {
 		return s, err
-	}
-	if cfg.Fresh && !s.Founding() {
-		cfg.Log.Warn("--new is ignored: the data directory already belongs to a volume")
 	}
 	warnOfDamage(cfg.Log, cfg.Council.Health().Damage)
 	if err := s.save(cfg.Store); err != nil || start.Lost == "" {

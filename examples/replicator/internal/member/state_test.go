@@ -13,9 +13,9 @@ import (
 	"railyard/examples/replicator/internal/store"
 )
 
-// The fixture is the store of a replica of "disk1" after kill -9. Client 1.1 wrote and was evicted, and then client 1.2 wrote 0x22.
-func TestStoredEvictionOpens(t *testing.T) {
-	archive, err := zip.OpenReader("testdata/evicted.zip")
+// openFixture returns the store of "disk1" in an archive.
+func openFixture(t *testing.T, path string) *store.Store {
+	archive, err := zip.OpenReader(path)
 	require.NoError(t, err)
 	defer archive.Close()
 	dir, name := t.TempDir(), fnv.New64a()
@@ -23,8 +23,22 @@ func TestStoredEvictionOpens(t *testing.T) {
 	_, _ = name.Write([]byte("disk1"))
 	st, err := store.Open(store.Config{Disk: store.Dir(dir), Volume: name.Sum64(), Size: 64 << 10, Log: 8 << 20})
 	require.NoError(t, err)
-	defer st.Close()
+	t.Cleanup(func() { assert.NoError(t, st.Close()) })
+	return st
+}
 
+// The fixture is the store of a replica after kill -9. A client wrote at 127.77.34.1, which was killed, and then one at 127.77.34.2 wrote.
+func TestStoredBarOpens(t *testing.T) {
+	s, err := loadState(&Config{Store: openFixture(t, "testdata/barred.zip"), Settings: replica.Settings{Self: "127.77.34.3:7400"}})
+	require.NoError(t, err)
+	const successor = "127.77.34.2:7400"
+	assert.Equal(t, replica.Guests{Holder: s.Writer, From: replica.Origin{Node: successor, Host: successor},
+		Bars: []replica.Bar{{Node: "127.77.34.1:7400"}}}, s.Guests)
+}
+
+// The fixture is the store of a replica after kill -9. Client 1.1 wrote and was evicted, and then client 1.2 wrote 0x22.
+func TestStoredEvictionOpens(t *testing.T) {
+	st := openFixture(t, "testdata/evicted.zip")
 	s, err := loadState(&Config{Store: st, Settings: replica.Settings{Self: "127.77.33.3:7400"}})
 	require.NoError(t, err)
 	const epoch1 = 1<<63 | 1<<32

@@ -165,6 +165,27 @@ func testDisconnectWaits(t *testing.T) {
 	assert.True(t, d.hasEnded(x.write.Conn))
 }
 
+// A connection that merely ends may be a proxy's, whose client returns.
+func TestOnlyADisconnectCountsAsQuitting(t *testing.T) {
+	for _, disconnects := range []bool{true, false} {
+		s, err := New(Config{Exports: []Export{{Device: holding()}}})
+		require.NoError(t, err)
+		near, far := net.Pipe()
+		quit, done := false, make(chan struct{})
+		go func() {
+			defer close(done)
+			s.ServeConn(t.Context(), far, Session{Quit: func() { quit = true }})
+		}()
+		c := connected(t, func() (net.Conn, error) { return near, nil }, false)
+		if disconnects {
+			c.request(request{command: cmdDisconnect})
+		}
+		require.NoError(t, near.Close())
+		<-done
+		assert.Equal(t, disconnects, quit)
+	}
+}
+
 // TestDisconnectWithoutWaiting: the requests before NBD_CMD_DISC are carried out even if nobody takes the answers.
 func TestDisconnectWithoutWaiting(t *testing.T) {
 	d := holding()

@@ -133,6 +133,9 @@ func (c *conn) transmit() error {
 	}
 	err := c.read()
 	close(c.jobs)
+	if c.session.Quit != nil && errors.Is(err, errDisconnected) { // a mere end of the connection may be a proxy's, whose client returns
+		c.session.Quit()
+	}
 	switch {
 	case errors.Is(err, errDisconnected):
 		err = nil

@@ -81,6 +81,8 @@ type Session struct {
 	Fenced bool
 	// Unavailable, unless empty, is why the client is refused any export.
 	Unavailable string
+	// Quit, unless nil, is called if the client says that it disconnects.
+	Quit func()
 }
 
 // ServeConn serves one connection as Serve would, and returns after closing it.

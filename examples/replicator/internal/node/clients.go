@@ -52,5 +52,5 @@ func (n *Node) evict(ctx context.Context, id string) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", member.ErrRefused, err)
 	}
-	return n.member.Evict(ctx, token)
+	return n.member.Evict(ctx, n.clients.Eviction(token))
 }

@@ -67,6 +67,8 @@ func TestExclusiveWriter(t *testing.T) {
 	second := x.connect(b)
 	require.NoError(t, write(second, 6))
 	second.Close()
+	require.ErrorIs(t, write(x.connect(a), 7), syscall.EPERM, "the evicted client has reconnected")
+	assert.Equal(t, control.OK, x.admit(b, a))
 	require.NoError(t, write(x.connect(a), 7), "the writer has left")
 }
 
@@ -120,6 +122,8 @@ func TestEvictedClientStaysConnected(t *testing.T) {
 				x.start(i, false)
 				assert.Equal(t, revoked, x.nodes[x.primary(3)].Status().Revoked)
 			}
+			require.ErrorIs(t, x.connect(a).Do(t.Context(), write), syscall.EPERM)
+			require.Equal(t, control.OK, x.admit(b, a))
 			x.ask(a, client.Request{Command: client.Write, Data: random(2, 4096)})
 			require.ErrorIs(t, evicted.Do(t.Context(), write), syscall.EPERM)
 			x.has(b, 0, random(2, 4096))

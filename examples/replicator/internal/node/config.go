@@ -184,6 +184,8 @@ func (cfg *Config) parse() (p parsed, err error) {
 		return refuse("at least one rail is required")
 	case cfg.New && (cfg.Restored || cfg.ForceSurvivor):
 		return refuse("--new creates an empty volume, and excludes --restored and --force-survivor")
+	case cfg.New && len(cfg.Peers) >= replica.MaxMembers:
+		return refuse("%d peers; a volume has at most %d members", len(cfg.Peers), replica.MaxMembers)
 	}
 	for _, text := range cfg.Rails {
 		if err := p.addRail(text); err != nil {
@@ -212,7 +214,7 @@ func (cfg *Config) parse() (p parsed, err error) {
 	if p.tls, err = cfg.loadClientTLS(); err != nil {
 		return refuse("%w", err)
 	}
-	if err := cfg.checkCredentials(p.listen); err != nil {
+	if err := cfg.checkCredentials(p.listen, p.secret); err != nil {
 		return refuse("%w", err)
 	}
 	return p, nil

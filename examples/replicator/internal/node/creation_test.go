@@ -68,10 +68,10 @@ func TestPeerWithTwoNICs(t *testing.T) {
 	}
 	x.primary(2)
 
-	// An existing volume starts as it always has, even with a wrong address and --new.
+	// An existing volume starts even with a wrong address.
 	x.close(0)
 	x.configs[0].Peers = []string{x.configs[1].Rails[0] + ", " + x.configs[2].Rails[0]}
-	x.start(0, true)
+	x.start(0, false)
 	x.primary(2)
 }
 

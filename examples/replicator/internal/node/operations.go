@@ -67,7 +67,9 @@ func (n *Node) dispatch(ctx context.Context, q control.Request, progress func(me
 		left := slices.DeleteFunc(slices.Clone(n.council.Roster().Members), func(m replica.Name) bool { return m == q.Member })
 		return ok("%s is not a member any more; stop it. Copies left: %d", q.Member, len(left)), err
 	case control.Evict:
-		return ok("client %s cannot write any more", q.Client), n.evict(ctx, q.Client)
+		return ok("client %s cannot write any more; new clients of its node need `replicator admit`", q.Client), n.evict(ctx, q.Client)
+	case control.Admit:
+		return ok("%s takes the writes of new clients", q.Member), n.member.Admit(ctx, q.Member)
 	case control.Replace:
 		return ok("%s has replaced %s; stop the old node", q.With, q.Member), n.member.Replace(ctx, q.Member, q.With, progress)
 	case control.Grow:

@@ -72,8 +72,12 @@ func (cfg *Config) decode(text string) error {
 			return err
 		}
 		for _, key := range slices.Sorted(maps.Keys(keys)) {
-			if value := keys[key]; isBlank(&value) {
+			value := keys[key]
+			if isBlank(&value) {
 				return fmt.Errorf("line %d: %s has no value; give it one, or remove the key", value.Line, key)
+			}
+			if items := resolve(&value).Content; slices.ContainsFunc(items, isBlank) {
+				return fmt.Errorf("line %d: an item of %s has no value; give it one, or remove the item", value.Line, key)
 			}
 			cfg.state(key)
 		}
@@ -86,10 +90,15 @@ func (cfg *Config) decode(text string) error {
 
 // isBlank reports whether a value is missing or empty, as a template leaves it for a variable that is not set.
 func isBlank(value *yaml.Node) bool {
-	if value.Kind == yaml.AliasNode {
-		value = value.Alias
-	}
+	value = resolve(value)
 	return value.Kind == yaml.ScalarNode && (value.Tag == "!!null" || strings.TrimSpace(value.Value) == "")
+}
+
+func resolve(value *yaml.Node) *yaml.Node {
+	if value.Kind == yaml.AliasNode {
+		return value.Alias
+	}
+	return value
 }
 
 // normalize resolves aliases, wraps single values in lists, and rejects unknown keys.

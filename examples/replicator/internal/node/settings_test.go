@@ -75,6 +75,7 @@ func TestAddressesBeyondLoopbackNeedCredentials(t *testing.T) {
 		"rails: [127.0.0.2:1, 192.0.2.1:1]":                                          "secret-file is not set.*192.0.2.1:1.*--insecure",
 		"rails: 192.0.2.1:1\nrequire-tls: false":                                     "secret-file is not set",
 		"rails: 192.0.2.1:1\nsecret-file: key":                                       "",
+		"rails: 192.0.2.1:1\nsecret-file: k":                                         "fewer than 16 bytes",
 		"rails: 192.0.2.1:1\nnbd: ':1'\ninsecure: true":                              "",
 		"nbd: ':1'\nsecret-file: key":                                                "tls-clients is not set.*require-tls: false",
 		"nbd: storage:1\ntls-cert: c\nrequire-tls: true":                             "tls-clients is not set",
@@ -82,7 +83,7 @@ func TestAddressesBeyondLoopbackNeedCredentials(t *testing.T) {
 		"nbd: ':1'\ntls-clients: ca":                                                 "",
 	} {
 		cfg := loaded(t, text)
-		if err := cfg.checkCredentials(cfg.Rails); want == "" {
+		if err := cfg.checkCredentials(cfg.Rails, []byte(cfg.SecretFile+" of 16 bytes.")); want == "" {
 			require.NoError(t, err, text)
 		} else {
 			require.Regexp(t, want, err, text)

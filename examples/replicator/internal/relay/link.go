@@ -31,7 +31,7 @@ func (r *Relay) attach(ctx context.Context, h hello, stand member.Stand, changed
 	l = &link{close: func() {}, broken: make(chan struct{}, 1), replaced: make(chan struct{})}
 	if stand.Leads {
 		l.welcome, err = r.admit(ctx, h)
-		l.target = local{r.volume, l.welcome, h.Shared}
+		l.target = r.target(l.welcome, h, stand.Primary)
 		return l, err
 	}
 	conn, err := r.dial(ctx, stand.Primary)

@@ -98,7 +98,7 @@ func newRig(t *testing.T) *rig {
 }
 
 func open(t *testing.T, r *Relay, shared bool) *Session {
-	s, err := r.Open(t.Context(), clients.Conn{Address: "pipe"}, shared)
+	s, err := r.Open(t.Context(), clients.Conn{Address: "pipe", Silent: func() bool { return false }}, shared)
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
 	return s

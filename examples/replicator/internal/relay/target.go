@@ -18,7 +18,7 @@ const (
 	errRefused = syscall.EOPNOTSUPP // the client stays connected
 )
 
-var errBarred = fmt.Errorf("another client is writing to this volume, or this one was evicted: %w", syscall.EPERM)
+var errBarred = fmt.Errorf("another client is writing to this volume, or one at this node was evicted: %w", syscall.EPERM)
 
 // target executes requests. Do takes ownership of a write's data; after an error the caller may still read them.
 type target interface {
@@ -32,6 +32,7 @@ type local struct {
 	Volume
 	welcome welcome
 	shared  bool
+	origin  func() replica.Origin
 }
 
 func (l local) Do(ctx context.Context, q client.Request) error {
@@ -43,11 +44,11 @@ func (l local) Do(ctx context.Context, q client.Request) error {
 	default:
 		err := l.Write(ctx, replica.Write{
 			Offset: uint64(q.Offset), Length: uint64(q.Length), Data: q.Data, Zero: q.Command != client.Write, Durable: q.FUA,
-			Epoch: l.welcome.Epoch, Writer: l.welcome.Token, Shared: l.shared,
+			Epoch: l.welcome.Epoch, Writer: l.welcome.Token, Shared: l.shared, From: l.origin(),
 		})
 		switch {
 		case err == nil:
-		case errors.Is(err, replica.ErrOccupied), errors.Is(err, replica.ErrRevoked):
+		case errors.Is(err, replica.ErrOccupied), errors.Is(err, replica.ErrRevoked), errors.Is(err, replica.ErrBarred):
 			return errRefused
 		case errors.Is(err, replica.ErrFenced):
 			return errFenced

@@ -25,11 +25,14 @@ type Hello struct {
 	Epoch, Version uint64 // of the sender's roster
 	Members        []Name // in that roster, joining ones included
 
-	// Revision is always the constant of that name. v0.12.0 reads it.
+	// Revision says which messages the sender knows, within its Format.
 	Revision    int    `json:",omitempty"`
 	DiskFault   string `json:",omitempty"` // why the sender's disk counts as failed
 	DiskDelayed bool   `json:",omitempty"` // it has lately used half of its deadline
 }
+
+// guestsRevision is the newest Hello.Revision. It adds GuestsItem.
+const guestsRevision = 4
 
 // decision is what a member does about a peer.
 type decision uint8

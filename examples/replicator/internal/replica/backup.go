@@ -181,6 +181,9 @@ func (m *Member) take(item Item) bool {
 	case RevokedItem:
 		m.state.Revoked = item.Revoked
 		m.save()
+	case GuestsItem:
+		m.state.Guests = *item.Guests
+		m.save()
 	case GrowItem:
 		if item.Extent > math.MaxInt64/m.set.Extent {
 			return false

@@ -119,11 +119,11 @@ func (c *coder) content(v *Copy) {
 	}
 }
 
-// hello visits a Hello as JSON, so that later releases can add fields.
-func (c *coder) hello(h *Hello) {
-	text, err := json.Marshal(h)
+// asJSON visits a value as JSON, so that later releases can add fields.
+func asJSON[T Hello | Guests](c *coder, v *T) {
+	text, err := json.Marshal(v)
 	if c.blob(&text); c.reading {
-		err = json.Unmarshal(text, h)
+		err = json.Unmarshal(text, v)
 	}
 	c.failed = c.failed || err != nil
 }
@@ -213,6 +213,11 @@ func (m *Item) fields(c *coder) {
 		number(c, &m.Sum)
 	case RevokedItem:
 		list(c, &m.Revoked, c.u64)
+	case GuestsItem:
+		if m.Guests == nil {
+			m.Guests = new(Guests)
+		}
+		asJSON(c, m.Guests)
 	case EndItem, ListItem:
 	default:
 		c.failed = true
@@ -285,7 +290,7 @@ func visit(c *coder, kind byte, m Message) (byte, Message) {
 		m.fields(c)
 		return 12, made(c, m)
 	case Hello:
-		c.hello(&m)
+		asJSON(c, &m)
 		return 13, made(c, m)
 	case Release:
 		c.u64(&m.Epoch)

@@ -32,6 +32,7 @@ func samples() []Message {
 		item(FetchItem, func(i *Item) { i.Extent, i.Round = 12, 4 }),
 		item(GrowItem, func(i *Item) { i.Extent = 12 }),
 		item(ListItem, func(*Item) {}), DirtPart{5, 2, []uint64{7}}, Hold{5, 1 << 40}, Held{5, 1 << 40, "full"}, Held{5, 1, ""},
+		item(GuestsItem, func(i *Item) { i.Guests = &Guests{7, Origin{"a", "h"}, []Bar{{"b", 3, "g"}}} }),
 		item(deferredItem, func(i *Item) { i.Extent, i.Sum = 7, 9 }), compared{5, 2, 300, []uint64{7, 1 << 40}},
 		item(RevokedItem, func(i *Item) { i.Revoked = []uint64{1<<63 | 1, 1<<64 - 1} }), item(RevokedItem, func(*Item) {}),
 		item(EndItem, func(*Item) {}),

@@ -28,7 +28,7 @@ func (m *Member) hello() Hello {
 		Identity: m.state.Identity, Lineage: m.state.Lineage, Founder: m.state.Founder, Used: m.last != Position{},
 		Whole: m.whole(), Vouches: m.state.vouches(), Last: m.last,
 		Epoch: m.roster.Epoch, Version: m.roster.Version, Members: m.roster.All(),
-		Revision: revision, DiskFault: m.disk.fault, DiskDelayed: m.disk.delayed}
+		Revision: guestsRevision, DiskFault: m.disk.fault, DiskDelayed: m.disk.delayed}
 }
 
 // Admitted returns the latest Hello of each peer that holds the same volume with the same settings.

@@ -8,12 +8,8 @@ import "slices"
 // A deferred comparison is void once a record has changed its extent. The member reports it as overtaken, and the primary repeats it as a
 // CheckItem, which keeps its place in the stream. So a verification also covers an extent that is written all the time.
 
-const (
-	// revision tells v0.12.0 that this member knows all messages, deferredItem and compared among them.
-	revision = 3
-	// maxDeferred is how many comparisons a primary sends ahead. Extents of 64 KiB make that 16 MiB for each round trip.
-	maxDeferred = 256
-)
+// maxDeferred is how many comparisons a primary sends ahead. Extents of 64 KiB make that 16 MiB for each round trip.
+const maxDeferred = 256
 
 // compared says how far a member is with the deferred comparisons of a stream. It follows the Differs of each that it counts.
 type compared struct {

@@ -15,7 +15,7 @@
 //	contacts.go  the exchange of Hellos; admission.go which peers are compatible
 //	handover.go  planned changes of primary; membership.go changes of members; grow.go of the size
 //	health.go    what a member does when its disk hangs, fails or is slow
-//	writer.go    which client connection may write
+//	writer.go    which client connection may write; guests.go which nodes take no writes after an eviction
 //	status.go    what a member reports; waiting.go what it waits for
 //	insync.go    leases, and who is dropped from and taken into the in-sync set
 //	ring.go      the staging ring, as its writer sees it

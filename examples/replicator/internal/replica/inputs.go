@@ -78,6 +78,7 @@ type Write struct {
 	Epoch  uint64 // if not 0, only the primary of this epoch accepts the write
 	Writer uint64 // token of the connection: 1<<63 | epoch<<32 | n, with n >= 1; 0: never fenced
 	Shared bool   // the connection may write beside newer ones
+	From   Origin // of the connection
 
 	// Exclusive refuses the write while another connection that has written is alive. The owner must then answer Probe.
 	Exclusive bool
@@ -90,8 +91,20 @@ type Write struct {
 	arrived time.Duration // at the primary
 }
 
-// Evict revokes a connection's right to write. It is complete when the primary's Status lists the token, with RevokedStored.
-type Evict struct{ Token uint64 }
+// Evict revokes a connection's right to write, and bars its node. It is complete when the primary's Status lists the token, with
+// RevokedStored.
+type Evict struct {
+	Token  uint64
+	Node   Name   // of the connection; needed unless that is the holder
+	Newest uint64 // the newest token of the connections that may go on writing there
+}
+
+// Readmit lets a barred node take writes again. It is complete when the primary's Status no longer lists the node, with RevokedStored.
+type Readmit struct{ Node Name }
+
+// Quit says that a client has closed its connection itself, and so does not count on the volume any more. If that is the holder, this must
+// precede the Probed that says that it is closed.
+type Quit struct{ Token uint64 }
 
 // Verdict is what has become of the connection that holds the right to write.
 type Verdict uint8
@@ -164,6 +177,8 @@ type Merged struct {
 
 func (DiskReport) input()  {}
 func (Evict) input()       {}
+func (Readmit) input()     {}
+func (Quit) input()        {}
 func (Probed) input()      {}
 func (Reserved) input()    {}
 func (Handover) input()    {}

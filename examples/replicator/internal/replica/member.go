@@ -80,6 +80,7 @@ type State struct {
 	Intact   bool   // not Whole, but the image has every write up to Floor, so the member can take over
 
 	Revoked []uint64 `json:",omitempty"` // tokens of the connections that must not write, oldest revocation first
+	Guests  Guests   `json:",omitzero"`
 }
 
 // mark is a ticket and what it stands for.

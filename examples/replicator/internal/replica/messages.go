@@ -53,6 +53,7 @@ const (
 	ListItem     // asks for a Dirt with the extents that may hold data
 	RevokedItem  // replaces State.Revoked
 	deferredItem // a CheckItem that later records may overtake
+	GuestsItem   // replaces State.Guests
 )
 
 // Item is one step of a stream. Those with data arrive as the notification of their put. They are taken in the order of their numbers.
@@ -71,6 +72,7 @@ type Item struct {
 	Round                 uint64   // FetchItem
 	Copy                  *Copy    // PartialItem
 	Revoked               []uint64 // RevokedItem
+	Guests                *Guests  // GuestsItem
 }
 
 // FillMark tells what of an image that is being filled is good: extents below Below as of record At, the others as of

@@ -26,7 +26,11 @@ func (p *primary) step(in Input) {
 			p.verify()
 		}
 	case Evict:
-		p.evict(in.Token)
+		p.evict(in)
+	case Readmit:
+		p.readmit(in.Node)
+	case Quit:
+		p.quit(in.Token)
 	case Probed:
 		p.probed(in)
 	case Handover:

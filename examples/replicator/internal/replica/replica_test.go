@@ -248,7 +248,7 @@ func TestOldestRevocationMakesRoom(t *testing.T) {
 	sync()
 	const newest = tokenBit | 1<<32 | 1000
 	for i := range uint64(maxRevoked + 1) {
-		m.Step(2*time.Second, Evict{newest - i})
+		m.Step(2*time.Second, Evict{Token: newest - i})
 	}
 	assert.False(t, m.Status().RevokedStored)
 	sync()

@@ -32,7 +32,8 @@ type Status struct {
 	Degraded     []Name // members whose copies are missing or lag, as far as this one knows
 
 	Revoked       []uint64 `json:",omitempty"` // tokens of the connections that must not write
-	RevokedStored bool     `json:",omitempty"` // at a primary: no write of theirs can land any more
+	Barred        []Name   `json:",omitempty"` // nodes whose new connections must not write
+	RevokedStored bool     `json:",omitempty"` // at a primary: a quorum has every eviction and admission, and no revoked write can land
 }
 
 // PeerStatus is how a primary sees a member.
@@ -50,11 +51,15 @@ type PeerStatus struct {
 	Refusal      Wait `json:",omitzero"` // why it is not admitted
 }
 
+// Holder returns the connection that a Quit would be about, or 0.
+func (m *Member) Holder() uint64 { return m.state.Guests.Holder }
+
 // Status returns the current status.
 func (m *Member) Status() Status {
 	s := Status{Epoch: m.roster.Epoch, Primary: m.roster.Primary, Whole: m.whole(), Last: m.last, Damaged: len(m.damage),
 		Writer: m.state.Writer, VolumeID: m.state.Identity.String(), Generation: len(m.state.Identity.Forks), Waiting: m.waiting(),
-		Intact: m.state.Intact, DiskFault: m.disk.fault, SteppedAside: m.disk.aside, Degraded: m.degraded(), Revoked: m.state.Revoked}
+		Intact: m.state.Intact, DiskFault: m.disk.fault, SteppedAside: m.disk.aside, Degraded: m.degraded(), Revoked: m.state.Revoked,
+		Barred: m.state.Guests.Barred()}
 	if m.claimed.Epoch > s.Epoch { // with a hung disk the consensus learns nothing, and clients still have to find the primary
 		s.Epoch, s.Primary = m.claimed.Epoch, m.claimed.Peer
 	}
@@ -64,7 +69,7 @@ func (m *Member) Status() Status {
 	p := m.out
 	s.Leads, s.Open, s.Commit, s.Differs = true, p.phase == open, p.commit, p.differs
 	s.Verifications, s.Verifying, s.Repaired = p.verifications, p.verifying(), p.repaired
-	s.RevokedStored = len(s.Revoked) > 0 && p.revocationsStored(nil)
+	s.RevokedStored = p.revocationsStored(nil)
 	for _, x := range p.peers {
 		bytes := 0
 		for _, rec := range p.after(x.durable) {

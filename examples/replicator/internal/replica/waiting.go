@@ -30,12 +30,14 @@ const (
 	WaitCouncil   = "council" // reported by the owner of the consensus
 	WaitDisk      = "disk"
 	WaitDegraded  = "degraded"
+	WaitBarred    = "barred"
 )
 
 const (
 	remedySettings = "restart the misconfigured node with the settings of the others"
 	remedyChoose   = "stop the node whose data you do not want, move its data directory away and start it once with --restored"
-	remedyMajority = "start the missing members; if a majority has lost its data for good, " +
+	remedyMajority = "start the missing members, or, if they run, see in the log why they cannot connect: all need the same secret. " +
+		"Only if a majority has lost its data for good, " +
 		"restart the node with the newest data with `replicator serve --force-survivor`"
 )
 
@@ -93,7 +95,7 @@ func (m *Member) waiting() []Wait {
 		w.Code = WaitRemoved
 		return append(list, w)
 	}
-	return slices.Concat(list, m.waitingForDisks(), m.waitingForData(), m.waitingForPeers(), m.waitingForCopies())
+	return slices.Concat(list, m.waitingForDisks(), m.waitingForData(), m.waitingForPeers(), m.waitingForCopies(), m.waitingForAdmission())
 }
 
 // degraded lists the members that are unreachable, out of sync, lagging or on a failed disk.

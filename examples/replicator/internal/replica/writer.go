@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// The right to write is State.Writer and State.Revoked. The primary checks both when it gives a write its place in the log.
+// The right to write is State.Writer, State.Revoked and State.Guests. The primary checks them when it gives a write its place in the log.
 //
 // A writer token orders client connections: tokenBit | epoch<<32 | n, with n >= 1. Every record carries the newest token in Header.ID,
 // so a later primary still rejects the writes of a connection that a newer one has superseded. The revoked tokens are sent at the start of
@@ -85,6 +85,8 @@ func (p *primary) permit(w Write) bool {
 		return true
 	case slices.Contains(s.Revoked, w.Writer):
 		p.m.emit(Answer{w.Op, ErrRevoked})
+	case s.Guests.refuses(w):
+		p.m.emit(Answer{w.Op, ErrBarred})
 	case slices.Contains(p.arbiter.refused, w.Writer):
 		p.m.emit(Answer{w.Op, ErrOccupied})
 	case w.Exclusive && w.Writer != s.Writer && p.occupied():
@@ -95,6 +97,7 @@ func (p *primary) permit(w Write) bool {
 		p.m.emit(Answer{w.Op, ErrExpired})
 	default:
 		p.overtake(w.Writer)
+		p.seat(w)
 		return true
 	}
 	return false
@@ -229,9 +232,10 @@ func (p *primary) reconsider() {
 	p.pump()
 }
 
-func (p *primary) evict(token uint64) {
-	if p.phase == open && !slices.Contains(p.m.state.Revoked, token) {
-		p.revoke(token)
+func (p *primary) evict(e Evict) {
+	if p.phase == open && !slices.Contains(p.m.state.Revoked, e.Token) {
+		p.m.state.Guests.barEvicted(e)
+		p.revoke(e.Token)
 		p.reconsider()
 	}
 }
@@ -239,23 +243,37 @@ func (p *primary) evict(token uint64) {
 func (p *primary) revoke(token uint64) {
 	s := &p.m.state
 	s.Revoked = append(slices.Clone(s.Revoked[max(0, len(s.Revoked)+1-maxRevoked):]), token)
+	p.commitRights()
+}
+
+// saveRights stores State.Revoked and State.Guests, and has each stream carry them ahead of its next record.
+func (p *primary) saveRights() {
 	p.m.save()
 	for _, x := range p.peers {
 		x.hasRevoked = false
 	}
+}
+
+// commitRights also adds a record, by which revocationsStored knows that a quorum has them.
+func (p *primary) commitRights() {
+	p.saveRights()
 	p.sequence(Write{})
 	p.arbiter.revokedAt = p.m.last.Sequence
 }
 
-// sendRevoked sends State.Revoked if the member lacks it.
+// sendRevoked sends State.Revoked and State.Guests if the member lacks them.
 func (x *peer) sendRevoked() {
 	if !x.hasRevoked {
-		x.put(Item{Kind: RevokedItem, Revoked: x.p.m.state.Revoked}, nil)
+		m := x.p.m
+		x.put(Item{Kind: RevokedItem, Revoked: m.state.Revoked}, nil)
+		if m.knows(x.name) && m.contact(x.name).hello.Revision >= guestsRevision {
+			x.put(Item{Kind: GuestsItem, Guests: new(m.state.Guests)}, nil)
+		}
 	}
 	x.hasRevoked = true
 }
 
-// revocationsStored reports whether State.Revoked, and every write before it, is on the disks of a quorum, one member left out.
+// revocationsStored reports whether the latest commitRights, and every write before it, is on the disks of a quorum, one member left out.
 func (p *primary) revocationsStored(but *peer) bool {
 	_, disk := p.quorum(but)
 	return p.phase == open && min(disk, p.hard) >= max(p.first, p.arbiter.revokedAt)

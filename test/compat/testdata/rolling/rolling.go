@@ -1,7 +1,7 @@
 // Rolling is one of three nodes that call each other while they are upgraded. It builds against this tree and the last release.
 //
-// Its arguments are a mode (secret, tls, insecure or cluster), its own address, and those of all nodes. It answers each line of its input
-// with one line:
+// Its arguments are its settings, its own address, and those of all nodes. The settings are a list with commas of secret=TEXT, accept=TEXT,
+// tls, insecure and cluster. It answers each line of its input with one line:
 //
 //	ready          once it serves; a member has then subscribed to every topic
 //	load           starts the calls, and in a cluster the publications
@@ -9,6 +9,8 @@
 //	stop           ends them, and returns the counts as JSON
 //	publish TEXT   publishes on every topic
 //	await TEXT     answers once that has arrived from every topic
+//	subscribe SET  subscribes a grain of that set to every topic
+//	ask SET TEXT   answers once that has arrived at each of those
 //	exit           shuts down
 package main
 
@@ -61,20 +63,44 @@ func echo(c actor.Context) {
 	}
 }
 
-func (p *program) start(mode, address string) {
+// reader is a grain that answers whether a text has been published to it.
+type reader map[string]bool
+
+func (r reader) Receive(c actor.Context) {
+	switch m := c.Message().(type) {
+	case *wrapperspb.StringValue:
+		r[m.Value] = true
+	case *wrapperspb.BytesValue:
+		c.Respond(wrapperspb.Bool(r[string(m.Value)]))
+	}
+}
+
+func readerOf(set string, topic int) string { return fmt.Sprint(topic, "-", set, "-reader") }
+
+func (p *program) start(settings, address string) {
 	cfg := actors.Config{Rails: []rail.Binding{rail.TCP(address)}}
-	switch mode {
-	case "tls":
-		cfg.TLS = must(actors.TLSFiles(actors.TLSPaths{Certificate: "node.pem", Key: "node.key", Authorities: "ca.pem"}))
-	case "insecure":
-		check(json.Unmarshal([]byte(`{"Insecure": true}`), &cfg)) // v0.12.0 lacks the field
-	default:
-		cfg.Secret = []byte("old and new")
+	member := false
+	for setting := range strings.SplitSeq(settings, ",") {
+		switch key, value, _ := strings.Cut(setting, "="); key {
+		case "tls":
+			cfg.TLS = must(actors.TLSFiles(actors.TLSPaths{Certificate: "node.pem", Key: "node.key", Authorities: "ca.pem"}))
+		case "insecure":
+			cfg.Insecure = true
+		case "secret":
+			cfg.Secret = []byte(value)
+		case "accept":
+			cfg.AcceptSecret = []byte(value)
+		case "cluster":
+			member = true
+		default:
+			log.Fatalf("unknown setting %q", setting)
+		}
 	}
 	cfg.Setup = func(node *actors.Node) (err error) {
-		if mode == "cluster" {
+		if member {
 			p.cluster, err = membership.Join(node, "rolling", membership.Config{Seeds: discovery.Static(p.all...), Quorum: 2},
-				cluster.WithKinds(cluster.NewKind("echo", actor.PropsFromFunc(echo))))
+				cluster.WithKinds(cluster.NewKind("echo", actor.PropsFromFunc(echo)),
+					cluster.NewKind("reader", actor.PropsFromProducer(func() actor.Actor { return reader{} }))))
 		} else {
 			_, err = node.ActorSystem().Root.SpawnNamed(actor.PropsFromFunc(echo), "echo")
 		}
@@ -164,6 +190,19 @@ func (p *program) do(command, text string) {
 	case "publish":
 		for topic := range topics {
 			check(p.publish(topic, text))
+		}
+	case "subscribe":
+		for topic := range topics {
+			must(p.cluster.SubscribeByClusterIdentity(fmt.Sprint(topic), cluster.NewClusterIdentity(readerOf(text, topic), "reader")))
+		}
+	case "ask":
+		set, text, _ := strings.Cut(text, " ")
+		for topic := range topics {
+			eventually(readerOf(set, topic)+" "+text, func() bool {
+				got, _ := grain.Ask[*wrapperspb.BoolValue](context.Background(), p.node, p.cluster, readerOf(set, topic), "reader",
+					wrapperspb.Bytes([]byte(text)))
+				return got.GetValue()
+			})
 		}
 	case "await":
 		for topic := range topics {

@@ -19,7 +19,7 @@ const skipped = "if !«on» { «old» }"
 
 var mutants = []mutant{
 	{"mailboxes-not-awaited", "job/stopped/restarts-early", "abandons,conceals,vanishes",
-		"actors/shutdown.go", "err = errors.Join(err, mailboxes.finish(ctx))", skipped},
+		"actors/shutdown.go", "err = errors.Join(err, mailboxes.finish(ctx, inNode))", skipped},
 	{"cut-stream-ends-well", "stream/none/restarts-early", "deceives",
 		"actors/internal/stream/read.go", "r.fin >= 0 && r.next == uint64(r.fin)", "«on» && s.failed != nil || «old»"},
 	{"flush-does-not-wait", "short-jobs/none/restarts-early", "overtakes",

@@ -11,7 +11,7 @@ import (
 	"railyard/wire/feature"
 )
 
-// This file has what the last release spells differently. test/internal/earlier replaces it for a build with that release.
+// This file has the calls that an earlier release may spell differently. test/internal/earlier can replace it for a build with one.
 
 func attach(now time.Duration, lane *session.Lane, g wire.Generation, user any, terms session.Terms) *session.Generation {
 	return lane.AttachUnder(now, g, user, terms)

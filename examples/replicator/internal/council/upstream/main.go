@@ -1,6 +1,6 @@
 // Upstream runs hashicorp/raft's own tests of its transport with our streams in place of TCP connections:
 //
-//	go run ./examples/replicator/internal/council/upstream
+//	go run -C examples/replicator ./internal/council/upstream
 //
 // The module is copied to a folder that is removed, and of its tcp_transport.go the calls that listen and dial are changed (patches); each
 // transport of a test is then a node of its own, and its connections are streams over rails. The tests give a leader 50 ms to be heard of,

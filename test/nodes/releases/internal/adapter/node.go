@@ -1,4 +1,4 @@
-// Package adapter starts a node for package world. It is compiled once for each release, so it may use only the API of v0.12.0.
+// Package adapter starts a node for package world. It is compiled once for each release, so it may use only the API of v0.13.0.
 package adapter
 
 import (

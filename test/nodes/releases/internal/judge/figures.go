@@ -3,7 +3,6 @@ package judge
 import (
 	"cmp"
 	"fmt"
-	"strconv"
 	"time"
 
 	"railyard/test/nodes/releases/internal/history"
@@ -96,24 +95,25 @@ const (
 	Warnings     Figure = "warnings"
 )
 
-// Difference is a figure that is worse in one run than in another.
+// Difference is a figure that is worse in one run than in another. Times are in seconds.
 type Difference struct {
 	Figure  Figure
-	Is, Was string
+	Is, Was float64
 }
 
-func (d Difference) String() string { return fmt.Sprintf("%s %s (was %s)", d.Figure, d.Is, d.Was) }
+func (d Difference) String() string { return fmt.Sprintf("%s %.7g (was %.7g)", d.Figure, d.Is, d.Was) }
 
 // WorseThan lists the figures that are worse than another release's, by more than runs of one release vary.
 func (f Figures) WorseThan(other Figures) (list []Difference) {
+	const tenth = time.Second / 10
 	count := func(figure Figure, ours, theirs int, worse bool) {
 		if worse {
-			list = append(list, Difference{figure, strconv.Itoa(ours), strconv.Itoa(theirs)})
+			list = append(list, Difference{figure, float64(ours), float64(theirs)})
 		}
 	}
 	duration := func(figure Figure, ours, theirs time.Duration) {
 		if ours > theirs*11/10+prompt {
-			list = append(list, Difference{figure, fmt.Sprintf("%.1f", ours.Seconds()), fmt.Sprintf("%.1f", theirs.Seconds())})
+			list = append(list, Difference{figure, ours.Round(tenth).Seconds(), theirs.Round(tenth).Seconds()})
 		}
 	}
 	count(Processed, f.Processed, other.Processed, f.Processed < other.Processed*9/10)

@@ -70,8 +70,8 @@ const (
 	Strays    Fault = "strays"    // a message outlives its session for another address, or for an actor that no later process has
 	Stutters  Fault = "stutters"  // an error names its peer twice, or repeats a clause
 	Remembers Fault = "remembers" // a cell with a past has another result than without
-	Regresses Fault = "regresses" // a cell is worse than on an earlier release in every run
-	Lags      Fault = "lags"      // a group's throughput is well below an earlier release's
+
+	Lags Fault = "lags" // a group's throughput is well below an earlier release's
 )
 
 // Finding is a breach of the contract.

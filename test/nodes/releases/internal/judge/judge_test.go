@@ -442,7 +442,7 @@ func TestEachBreachIsFoundAndEachCauseIsAllowed(t *testing.T) {
 	} {
 		s := newSample()
 		k.change(s)
-		found, _ := Contract(s.Program, s.History, "v0.12.0")
+		found, _ := Contract(s.Program, s.History, "v0.13.0")
 		if k.want == "" {
 			require.Empty(t, found, name)
 			continue

@@ -22,7 +22,7 @@ func (r *run) checkVisitor(node int) {
 			r.report(Harms, "%v took until %v", m, wait.to)
 		}
 	}
-	if n := r.h.Nodes[node]; n.Error != "" && !r.leftDuringRestart(node) {
+	if n := r.h.Nodes[node]; n.Error != "" && !r.leftDuringRestart(node) && !r.sentTooLate(node) {
 		r.report(Harms, "the Shutdown of node %d returned: %s", node, n.Error)
 	}
 }
@@ -62,6 +62,14 @@ func (r *run) visitMayFail(m *history.Message) bool {
 func (r *run) leftDuringRestart(node int) bool {
 	flushed := slices.ContainsFunc(r.bySender[node], func(m *history.Message) bool { return m.Op == program.Flush })
 	return !flushed && overlaps(r.hubAbsence(node), span{r.h.Nodes[node].Leaving, r.h.Nodes[node].Gone})
+}
+
+// sentTooLate reports whether a visitor has lost a one-way message that it sent after its own Shutdown had begun. Shutdown returns an
+// error for each message that it loses.
+func (r *run) sentTooLate(node int) bool {
+	return slices.ContainsFunc(r.bySender[node], func(m *history.Message) bool {
+		return m.Op == program.Post && m.Failed != 0 && m.Offered >= r.h.Nodes[node].Leaving
+	})
 }
 
 // unaware returns the times in which an outage keeps a node from learning of the hub's Shutdown. If the hub has exited before the node can

@@ -55,20 +55,21 @@ func (p *Program) describeFlows(first, last int) string {
 
 func (p *Program) describeTarget(target, hops int) string {
 	t := &p.Targets[target]
-	text := fmt.Sprintf("target %d (%d %s on node %d", target, t.Actors, t.Behavior, t.Node)
+	var text strings.Builder
+	fmt.Fprintf(&text, "target %d (%d %s on node %d", target, t.Actors, t.Behavior, t.Node)
 	if t.Delay != 0 {
-		text += fmt.Sprintf(", %v each", t.Delay)
+		fmt.Fprintf(&text, ", %v each", t.Delay)
 	}
 	if t.Rate != 0 {
-		text += fmt.Sprintf(", %s/s", Size(t.Rate))
+		fmt.Fprintf(&text, ", %s/s", Size(t.Rate))
 	}
 	for _, pause := range t.Pauses {
-		text += fmt.Sprintf(", pausing at %v for %v", pause.From, pause.For)
+		fmt.Fprintf(&text, ", pausing at %v for %v", pause.From, pause.For)
 	}
 	if hops > 0 && (t.Behavior == Forwards || t.Behavior == Calls || t.Behavior == Splits) {
-		text += ", next " + p.describeTarget(t.Next, hops-1)
+		text.WriteString(", next " + p.describeTarget(t.Next, hops-1))
 	}
-	return text + ")"
+	return text.String() + ")"
 }
 
 func (n *Node) describe() string {
