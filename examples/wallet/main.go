@@ -1,4 +1,4 @@
-// Wallet is a service on grains that keeps its money in a database. Its README.md says how to run it.
+// Wallet is a service on durable grains that keeps its money in a database. Its README.md says how to run it.
 package main
 
 import (
@@ -12,14 +12,11 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
-	"strings"
 	"syscall"
 	"time"
 
-	"github.com/asynkron/protoactor-go/cluster"
-
 	"railyard/actors"
-	"railyard/actors/grain"
+	"railyard/actors/durable"
 	"railyard/actors/membership"
 	"railyard/discovery"
 	"railyard/rail"
@@ -38,20 +35,15 @@ type settings struct {
 	client          bool
 }
 
-func main() {
-	var s settings
+func main() { runUntilSignal(parseFlags()) }
+
+func parseFlags() (s settings) {
 	flag.StringVar(&s.db, "db", "", "PostgreSQL URL or SQLite file (default $WALLET_DB; without -seeds also wallet.db)")
 	flag.StringVar(&s.http, "http", "127.0.0.1:8080", "address of the HTTP front; empty for none")
 	flag.Func("rail", "a local address or NIC, such as eth1:7400; repeat for each NIC (default "+defaultRail+")", func(text string) error {
 		binding, err := rail.ParseBinding(text)
 		s.rails = append(s.rails, binding)
 		return err
-	})
-	flag.Func("rails", "addresses joined with commas; deprecated: repeat -rail", func(list string) error {
-		for address := range strings.SplitSeq(list, ",") {
-			s.rails = append(s.rails, rail.TCP(address))
-		}
-		return nil
 	})
 	flag.StringVar(&s.admin, "admin", "127.0.0.1:7480", "address of the dashboard and of /ready")
 	flag.IntVar(&s.quorum, "quorum", 0, "more than half of the members; required with -seeds")
@@ -67,6 +59,10 @@ func main() {
 	if err := s.complete(); err != nil {
 		log.Fatal(err)
 	}
+	return s
+}
+
+func runUntilSignal(s settings) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	if err := run(ctx, s); err != nil {
@@ -94,65 +90,67 @@ func (s *settings) complete() error {
 
 // run serves until ctx ends.
 func run(ctx context.Context, s settings) error {
-	var options []cluster.ConfigOption
+	members, join := newOldMembers(), membership.Join
 	if !s.client {
-		db, err := openStore(ctx, s.db)
+		db, err := openDatabase(s.db)
 		if err != nil {
 			return fmt.Errorf("opening the database: %w", err)
 		}
 		defer db.Close()
-		options = append(options, cluster.WithKinds(accounts(db), settlers(db)))
+		opening, cancel := context.WithTimeout(ctx, callTime)
+		defer cancel()
+		store, err := durable.SQL(opening, db)
+		if err != nil {
+			return err
+		}
+		join = durable.Host{Store: store, Kinds: kinds(&oldTables{db: db, members: members})}.Join
 	}
-	w, err := join(s, options)
-	if err != nil {
-		return err
-	}
-	if !s.client {
-		go grain.Keep(ctx, w.node, w.cluster, "only", settlerKind)
-	}
-	front := &http.Server{Handler: routes(w), ReadTimeout: 10 * time.Second}
-	err = serve(ctx, front, s.http)
-
-	ctx, cancel := context.WithTimeout(context.Background(), stopTime)
-	defer cancel()
-	return errors.Join(err, front.Shutdown(ctx), w.node.Shutdown(ctx)) // the front's open requests still need the node
-}
-
-// join starts the node and its cluster.
-func join(s settings, options []cluster.ConfigOption) (w wallet, err error) {
-	cfg := actors.Config{
+	secret := os.Getenv("RAILYARD_SECRET")
+	node, err := actors.Start(actors.NewSystem(), actors.Config{
 		Rails:      s.rails,
-		Secret:     []byte(os.Getenv("RAILYARD_SECRET")),
+		Secret:     []byte(secret),
 		Admin:      s.admin,
 		AdminToken: os.Getenv("RAILYARD_TOKEN"),
-		JSONTypes:  messageTypes,
-		Errors:     replyErrors,
-		Setup: func(node *actors.Node) (err error) {
+		JSONTypes:  oldTypes,
+		Errors:     oldErrors,
+		Setup: func(node *actors.Node) error {
 			if s.seeds == nil {
 				s.seeds = []string{node.Address()}
 			}
-			members := membership.Config{Seeds: discovery.Static(s.seeds...), Quorum: s.quorum}
-			w.cluster, err = membership.Join(node, "wallet", members, options...)
+			node.ActorSystem().EventStream.Subscribe(members.observe)
+			_, err := join(node, "wallet", membership.Config{Seeds: discovery.Static(s.seeds...), Quorum: s.quorum})
 			return err
 		},
+	})
+	if errors.Is(err, actors.ErrConfig) && secret == "" {
+		return fmt.Errorf("%w; $RAILYARD_SECRET is not set", err)
+	} else if err != nil {
+		return err
 	}
-	w.node, err = actors.Start(actors.NewSystem(), cfg)
-	if errors.Is(err, actors.ErrConfig) && len(cfg.Secret) == 0 {
-		err = fmt.Errorf("%w; $RAILYARD_SECRET is not set", err)
+	if !s.client {
+		go migrate(ctx, node)
 	}
-	return w, err
+	server := &http.Server{Handler: routes(front{node, members}), ReadTimeout: 10 * time.Second}
+	err = serve(ctx, server, s.http)
+
+	stopping, cancel := context.WithTimeout(context.Background(), stopTime)
+	defer cancel()
+	return errors.Join(err, server.Shutdown(stopping), node.Shutdown(stopping)) // the front's open requests still need the node
 }
 
 // serve starts the front, if it has an address, and returns when it fails or ctx ends.
-func serve(ctx context.Context, front *http.Server, address string) error {
+func serve(ctx context.Context, server *http.Server, address string) error {
 	failed := make(chan error, 1)
 	if address != "" {
 		listener, err := net.Listen("tcp", address)
 		if err != nil {
 			return err
 		}
+		if listener.Addr().(*net.TCPAddr).IP.IsLoopback() {
+			server.Handler = checkHost(server.Handler)
+		}
 		log.Printf("serving at http://%s", listener.Addr())
-		go func() { failed <- front.Serve(listener) }()
+		go func() { failed <- server.Serve(listener) }()
 	}
 	select {
 	case err := <-failed:
