@@ -1,12 +1,30 @@
 // The connection to the node. It decides whether what the page shows is current, and reconnects until it is.
 
 const usualInterval = 500; // between two snapshots, in milliseconds; a busy node announces a longer one
-const missable = 3; // snapshots
-const patience = 3000; // for a connection that has gone silent, beyond the interval
+const patience = 3000; // beyond the interval, which is at most 5 s
 const retryAfter = 1000;
 
+// The pass stays in this tab's storage, which belongs to this host and port. A cookie would go to the host's other ports too.
+const headers = () => sessionStorage.pass ? {'Railyard-Pass': sessionStorage.pass} : {};
+
+export const noAnswer = 'The node has ended, is frozen, or cannot be reached.';
+
+// send posts a request, and returns the answer and its text. The error of a refusal has the node's words and the status.
+async function send(path, body) {
+  let answer, text;
+  try {
+    answer = await fetch(path, {method: 'POST', body, headers: headers(), signal: AbortSignal.timeout(30000)});
+    text = (await answer.text()).trim();
+  } catch (cause) {
+    throw new Error(noAnswer, {cause});
+  }
+  if (!answer.ok) throw Object.assign(new Error(text), {status: answer.status});
+  return {answer, text};
+}
+
 export class Link {
-  // state is 'connecting' until the first snapshot is there or overdue, and then 'live' or 'stale'.
+  // state is 'connecting' until the first snapshot is there, and then 'live'. It is 'stale' from when a snapshot is overdue, or an attempt to
+  // connect has brought none.
   state = 'connecting';
   // refusal is the node's answer to the last attempt if that was no stream: {status, text}.
   refusal = null;
@@ -14,6 +32,7 @@ export class Link {
   #onSnapshot;
   #onChange;
   #interval = usualInterval;
+  #received = 0; // snapshots
   #attempt = null; // an AbortController
   #staleTimer = 0;
   #retryTimer = 0;
@@ -36,10 +55,19 @@ export class Link {
 
   // post sends a request. If it fails, the error has the node's words, and its status if it has answered.
   async post(path, body) {
-    const answer = await fetch(path, {method: 'POST', body, signal: AbortSignal.timeout(30000)});
-    if (answer.ok) return;
-    if (answer.status === 401) this.#attempt?.abort(); // the next attempt asks for the token
-    throw Object.assign(new Error((await answer.text()).trim()), {status: answer.status});
+    try {
+      await send(path, body);
+    } catch (error) {
+      if (error.status === 401) this.#attempt?.abort(); // the next attempt asks for the token
+      throw error;
+    }
+  }
+
+  // signIn exchanges the token for a pass. If that fails, the error says why.
+  async signIn(token) {
+    const {answer, text} = await send('/login', new URLSearchParams({token}));
+    if (!answer.redirected) sessionStorage.pass = text; // a node without a token redirects
+    this.#connect();
   }
 
   #set(state, refusal) {
@@ -51,7 +79,7 @@ export class Link {
 
   #expectSnapshot() {
     clearTimeout(this.#staleTimer);
-    this.#staleTimer = setTimeout(() => this.#set('stale', this.refusal), missable * this.#interval + usualInterval);
+    this.#staleTimer = setTimeout(() => this.#set('stale', this.refusal), this.#interval + patience);
   }
 
   // A frozen node, or a firewall that drops packets, ends no connection. So an attempt also ends when nothing arrives.
@@ -59,6 +87,7 @@ export class Link {
     clearTimeout(this.#retryTimer);
     if (this.#attempt || document.hidden) return;
     const attempt = this.#attempt = new AbortController();
+    const received = this.#received;
     let silence, refusal = null;
     const expectBytes = () => {
       clearTimeout(silence);
@@ -66,7 +95,7 @@ export class Link {
     };
     try {
       expectBytes();
-      const answer = await fetch('/api/stream', {cache: 'no-store', signal: attempt.signal});
+      const answer = await fetch('/api/stream', {cache: 'no-store', headers: headers(), signal: attempt.signal});
       if (answer.ok) await this.#read(answer.body, expectBytes);
       else refusal = {status: answer.status, text: (await answer.text()).trim().slice(0, 200)};
     } catch (error) {
@@ -75,7 +104,7 @@ export class Link {
     clearTimeout(silence);
     attempt.abort();
     this.#attempt = null;
-    this.#set(refusal ? 'stale' : this.state, refusal);
+    this.#set(this.#received === received ? 'stale' : this.state, refusal);
     this.#retryTimer = setTimeout(() => this.#connect(), retryAfter);
   }
 
@@ -90,6 +119,7 @@ export class Link {
         if (line.startsWith(': next ')) this.#interval = Math.max(usualInterval, parseInt(line.slice(': next '.length)));
         if (!line.startsWith('data: ')) continue;
         this.#onSnapshot(line.slice('data: '.length));
+        this.#received++;
         this.#expectSnapshot();
         this.#set('live', null);
       }

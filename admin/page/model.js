@@ -77,9 +77,10 @@ export class Model {
         let h = this.history.get(k);
         if (!h) {
           if (this.history.size >= maxKeys) continue;
-          h = {peer: e.peer, name: e.name, rail: r.rail, out: new Array(n - 1).fill(0), in: new Array(n - 1).fill(0)};
+          h = {peer: e.peer, rail: r.rail, out: new Array(n - 1).fill(0), in: new Array(n - 1).fill(0)};
           this.history.set(k, h);
         }
+        h.name = e.name;
         h.local = r.local;
         h.remote = r.remote;
         const now = this.rail(e.peer, r.rail);
@@ -139,8 +140,14 @@ export function matches(find) {
   return e => !wanted || [e.peer, e.name, ...e.rails.flatMap(r => [r.local, r.remote])].some(s => s.toLowerCase().includes(wanted));
 }
 
-// ordered orders peers: those with rails that do not work first, then by address.
-export function ordered(endpoints, find) {
-  const broken = e => e.rails.some(r => !works(r)) ? 0 : 1;
-  return endpoints.filter(matches(find)).sort((a, b) => broken(a) - broken(b) || (a.peer < b.peer ? -1 : 1));
+// nameOf returns a peer's name for its address, also after its session has ended.
+export const nameOf = (node, address) => node.endpoints.find(e => e.peer === address)?.name ?? node.past_names?.[address] ?? address;
+
+// findPeers returns the peers that match a text. A search also finds those without a session, as {peer, name, rails: [], gone}.
+export function findPeers(node, find) {
+  if (!find.trim()) return node.endpoints;
+  const lost = new Set(node.lost_peers), past = new Set([...lost, ...Object.keys(node.past_names ?? {})]);
+  for (const e of node.endpoints) past.delete(e.peer);
+  const gone = [...past].map(peer => ({peer, name: node.past_names?.[peer] ?? peer, rails: [], gone: lost.has(peer) ? 'lost' : 'not connected'}));
+  return [...node.endpoints, ...gone].filter(matches(find));
 }

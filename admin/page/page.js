@@ -6,13 +6,16 @@
 //   update(state, node)            draws its state, from the snapshot's panels
 //   railAction(endpoint, rail)     optional: what a press on a rail does, {label, run}; null: nothing
 
-import {Model, ordered, matches, quantiles, works} from '/model.js';
+import {Model, matches, nameOf, quantiles, works} from '/model.js';
+import {Pager} from '/pager.js';
+import {steadily} from '/steady.js';
 import {Picture} from '/picture.js';
 import {NICs} from '/nics.js';
 import {Link} from '/link.js';
 import {drawBanner} from '/banner.js';
 import {Actors} from '/actors.js';
 import {Cluster} from '/cluster.js';
+import {Store} from '/store.js';
 import {Outcomes, callsTile} from '/outcomes.js';
 import {Peers} from '/peers.js';
 import {Chart} from '/chart.js';
@@ -21,8 +24,6 @@ import {bytes, rate, perSecond, count, micros, millis, span, clock, why, whyDown
 import names from '/panels.js';
 
 const $ = id => document.getElementById(id);
-const railsShown = 40; // at a time: so many stay readable, and cheap to draw
-const peersShown = 12;
 
 const model = new Model();
 const picture = new Picture($('picture'));
@@ -30,13 +31,13 @@ const chart = new Chart($('chart'), $('legend'));
 const link = new Link(take, drawStatements);
 const nics = new NICs(link);
 const panels = [];
-let first = 0; // of the peers that are shown
+const pager = new Pager(redraw);
 let shown = [];
 
-// named gives a peer's name for its address, which is in other columns.
-const named = address => model.node.endpoints.find(e => e.peer === address)?.name ?? address;
+const named = address => nameOf(model.node, address);
 const actors = new Actors(named);
 const cluster = new Cluster();
+const store = new Store(link);
 const outcomes = new Outcomes();
 const peers = new Peers();
 
@@ -125,37 +126,20 @@ function drawStatements() {
   if (model.node) nics.draw(model.node);
 }
 
-// choosePeers picks the peers that are drawn: a page of them.
-function choosePeers() {
-  const all = ordered(model.node.endpoints, $('find').value);
-  first = Math.max(0, Math.min(first, all.length - 1));
-  shown = [];
-  let rails = 0;
-  for (const e of all.slice(first, first + peersShown)) {
-    if (shown.length && rails + e.rails.length > railsShown) break;
-    shown.push(e);
-    rails += e.rails.length;
-  }
-  $('before').disabled = first === 0;
-  $('after').disabled = first + shown.length >= all.length;
-  say($('where'), all.length ? `${first + 1} to ${first + shown.length} of ${all.length}` : 'none');
-  document.querySelector('.filter label').hidden = model.node.endpoints.length < 2 && !$('find').value;
-  document.querySelector('.pager').hidden = all.length <= shown.length && first === 0;
-}
-
 function drawChart() {
-  let by = $('group').value;
-  const connected = new Set(model.node.endpoints.map(e => e.peer)), found = matches($('find').value), histories = [...model.history.values()];
-  const gone = histories.filter(h => !connected.has(h.peer) && found({...h, rails: [h]}));
-  const names = new Set([...shown, ...gone].map(e => e.peer));
-  if (!by) by = model.history.size <= 10 ? 'rail' : model.node.endpoints.length <= 10 ? 'peer' : 'local';
-  const several = histories.some(h => h.peer !== histories[0].peer);
+  const found = matches($('find').value), histories = [...model.history.values()].filter(h => found({...h, rails: [h]}));
+  const charted = new Set(histories.map(h => h.peer)), rails = new Set(histories.map(h => `${h.peer}|${h.rail}`));
+  const elsewhere = new Set(model.node.endpoints.map(e => e.peer)); // the peers on other pages of the diagram
+  for (const e of shown) elsewhere.delete(e.peer);
+  const by = $('group').value || (histories.length <= 10 ? 'rail' : charted.size <= 10 ? 'peer' : 'local');
+  const several = [...model.history.values()].some(h => h.peer !== histories[0]?.peer);
   const group = {
-    rail: h => names.has(h.peer) ? [`${h.peer} ${String(h.rail).padStart(3, '0')}`, several ? `rail ${h.rail} to ${h.name}` : `rail ${h.rail}`] : [null, ''],
+    rail: h => [`${h.peer} ${String(h.rail).padStart(3, '0')}`, several ? `rail ${h.rail} to ${h.name}` : `rail ${h.rail}`],
     local: h => { const device = h.local.replace(/:\d+$/, ''); return [device, device]; },
     peer: h => [h.peer, h.name],
   }[by];
-  chart.draw(model, group, $('direction').value, model.node.failovers.map(f => Date.parse(f.at) / 1000));
+  const marks = model.node.failovers.filter(f => !$('find').value || rails.has(`${f.peer}|${f.rail}`)).map(f => Date.parse(f.at) / 1000);
+  chart.draw(model.times, by === 'rail' ? histories.filter(h => !elsewhere.has(h.peer)) : histories, group, $('direction').value, marks);
 }
 
 function drawPanels() {
@@ -171,7 +155,7 @@ function drawPanels() {
 
 // A snapshot is drawn in two frames, so that neither takes long: first what people look at, then what they read.
 function drawFirst() {
-  choosePeers();
+  shown = pager.choose(model.node);
   drawHead();
   drawStatements();
   actors.draw(model.node);
@@ -183,15 +167,16 @@ function drawFirst() {
 function drawRest() {
   drawChart();
   cluster.draw(model.node);
+  store.draw(model.node);
   outcomes.draw(model.node, model.rates);
   tables.rails.draw(shown.flatMap(e => e.rails.map(r => ({...r, endpoint: e}))), r => r.endpoint.peer + '|' + r.rail,
     model.node.endpoints.length && !shown.length ? 'No peer or NIC matches.' : 'No rails.');
-  peers.draw(model.node.endpoints);
+  peers.draw(model.node);
   const failovers = [...model.node.failovers].reverse();
   tables.failovers.draw(failovers, f => `${f.at}|${f.peer}|${f.rail}|${f.generation}`, 'No failovers yet.');
   tables.events.draw([...model.node.events].reverse(), e => String(e.sequence), 'No events yet.');
   const news = model.fresh.filter(e => ['RailDown', 'RailRejoined', 'EndpointDown', 'EndpointUp'].includes(e.kind)).slice(-4);
-  if (news.length) say($('news'), news.map(e => `${e.kind} ${e.peer} rail ${e.rail} ${e.cause ?? ''}`).join('. '));
+  if (news.length) say($('news'), news.map(e => `${e.kind} ${named(e.peer)} rail ${e.rail} ${e.cause ?? ''}`).join('. '));
 }
 
 // timed does something, and gives how many milliseconds it took.
@@ -206,7 +191,7 @@ function redraw() {
   if (asked || !model.node) return;
   asked = true;
   requestAnimationFrame(() => {
-    const first = timed(drawFirst);
+    const first = timed(() => steadily(drawFirst));
     requestAnimationFrame(() => {
       asked = false;
       const told = document.documentElement.dataset; // for who measures the page
@@ -223,11 +208,16 @@ function take(json) {
   redraw();
 }
 
-$('before').onclick = () => { first = Math.max(0, first - peersShown); redraw(); };
-$('after').onclick = () => { first += shown.length; redraw(); };
-$('find').oninput = () => { first = 0; redraw(); };
 $('direction').onchange = $('group').onchange = redraw;
 new ResizeObserver(redraw).observe($('picture'));
+
+$('sign-in').onsubmit = event => {
+  event.preventDefault();
+  const token = event.target.token.value;
+  event.target.reset();
+  say($('sign-in-error'), '');
+  link.signIn(token).catch(error => say($('sign-in-error'), error.message));
+};
 
 const theme = $('theme');
 function applyTheme() {

@@ -1,7 +1,7 @@
 // The table of all peers, which can be searched and sorted, and that of the calls to them.
 
 import {Table, say, meterCell, detailCell} from '/table.js';
-import {matches, works, quantiles, callTime} from '/model.js';
+import {findPeers, works, quantiles, callTime} from '/model.js';
 import {bytes, count, micros, nanos} from '/format.js';
 
 const $ = id => document.getElementById(id);
@@ -35,15 +35,22 @@ function callRow(e) {
 const part = (name, key) => ({name, number: true, cell: c => nanos(c.slowest.parts[key])});
 const quantile = name => ({name, number: true, cell: c => c.recent ? '< ' + micros(c.recent[name]) : '–'});
 
+// A peer without a session has no figures, and is listed last.
+const orGone = (column, index) => index < 2 ? column : {...column, draw(td, e) {
+  if (e.gone) say(td, index === 2 ? e.gone : '–');
+  else if (column.draw) column.draw(td, e);
+  else say(td, column.cell(e));
+}};
+
 export class Peers {
-  #table = new Table($('peers'), 'Peers', columns, column => this.#sortBy(column));
+  #table = new Table($('peers'), 'Peers', columns.map(orGone), column => this.#sortBy(column));
   #calls = new Table($('calls'), 'Peers with the slowest calls', [
     {name: 'Peer', id: true, cell: c => c.name}, quantile('p50'), quantile('p99'), {name: 'Open', number: true, cell: c => count(c.open)},
     {name: 'Unanswered', number: true, cell: c => count(c.unanswered)}, {name: 'Slowest', number: true, cell: c => nanos(callTime(c.slowest))},
     part('Credit', 'credit_ns'), part('Network', 'network_ns'), part('Target', 'target_ns'),
     {name: 'Mostly', wide: true, cell: c => c.why, draw: (td, c) => detailCell(td, c.why, 'actor ' + c.slowest.actor)},
   ]);
-  #endpoints = [];
+  #node = {endpoints: []};
   #column = 0;
   #reversed = false;
   #limit = step;
@@ -64,12 +71,12 @@ export class Peers {
     this.draw();
   }
 
-  draw(endpoints = this.#endpoints) {
-    this.#endpoints = endpoints;
-    const found = endpoints.filter(matches($('peer-find').value)), {key} = columns[this.#column], sign = this.#reversed ? -1 : 1;
-    const text = this.#column < 2;
-    const sorted = found.toSorted((a, b) => sign * (text ? natural(key(a), key(b)) : key(b) - key(a)) || natural(a.name, b.name));
-    this.#table.draw(sorted.slice(0, this.#limit), e => e.peer, endpoints.length ? 'No peer matches.' : 'No peers yet.');
+  draw(node = this.#node) {
+    this.#node = node;
+    const find = $('peer-find').value, found = findPeers(node, find), {key} = columns[this.#column], sign = this.#reversed ? -1 : 1;
+    const text = this.#column < 2, compare = (a, b) => text ? natural(key(a), key(b)) : a.gone ? 0 : key(b) - key(a);
+    const sorted = found.toSorted((a, b) => !b.gone - !a.gone || sign * compare(a, b) || natural(a.name, b.name));
+    this.#table.draw(sorted.slice(0, this.#limit), e => `${e.peer}|${!e.gone}`, find ? 'No peer matches.' : 'No peers yet.');
     this.#table.markSorted(this.#column, text !== this.#reversed);
     say($('peer-count'), `${Math.min(this.#limit, found.length)} of ${found.length}`);
     $('peer-more').hidden = found.length <= this.#limit;

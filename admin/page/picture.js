@@ -82,7 +82,7 @@ export class Picture {
       const height = Math.max(1, e.rails.length) * row + pad;
       let b = this.#peers.get(e.peer);
       if (!b) this.#peers.set(e.peer, b = this.#box());
-      this.#place(b, {x: width - side - 1, y, width: side, height}, e.name, e.name === e.peer ? '' : e.peer);
+      this.#place(b, {x: width - side - 1, y, width: side, height}, e.name, e.gone ?? (e.name === e.peer ? '' : e.peer));
       e.rails.forEach((r, i) => {
         const key = e.peer + '|' + r.rail;
         seenRails.add(key);

@@ -4,14 +4,20 @@
 //
 // The tour: the demo's page is opened, its chart moves, a cable is pulled with the mouse and the others take over, it is plugged in with
 // the keyboard and carries again, and nothing was lost or doubled. The crowd: a page of 200 peers and 1000 rails, of which it measures
-// how long the browser takes for a frame, and what the page costs a node that has as many. The door: a page that wants a token.
+// how long the browser takes for a frame, and what the page costs a node that has as many. The door: a page that wants a token, and
+// gives the other ports of its host no credential.
 //
 // The actors: the first screen of a node with 200 peers and 10,000 actors names the one that is stuck, and the peer that feeds it.
 //
-// The cluster: a member of a real cluster joins, falls silent and is removed. Addresses and kinds stay text.
+// The cluster: a member of a real cluster joins, falls silent and is removed. Addresses and kinds stay text. A failing durable
+// message is dropped with its button.
 //
 // The outages: a node is killed, stopped, frozen, firewalled, restarted and drained, and its page says so within ten seconds. The deaths:
 // two of three members are killed. Both run in a network namespace of their own, which takes root.
+//
+// The troubles, also in a namespace: a node with slow snapshots is frozen and killed, calls go to a missing actor, and named peers are
+// killed. The cuts: the demo's page reports overlapping cuts, and those of drained and idle cables, and its diagram holds still. The
+// controls: Find, the pager, and Back after a wrong token.
 //
 // With --page it looks at any node's page.
 //

@@ -26,7 +26,8 @@ func main() {
 	flag.StringVar(&o.chromium, "chromium", "chromium", "`PROGRAM` that is the browser")
 	flag.StringVar(&o.programs, "programs", "", "`DIR` with railyard and page, as go build makes them; empty: they are built")
 	flag.StringVar(&o.only, "only", "",
-		"comma-separated `CHECKS` to run, of tour, crowd, cost, actors, cluster, door, outages and deaths; empty: all")
+		"comma-separated `CHECKS` to run, of tour, crowd, cost, actors, cluster, door, outages, deaths, troubles, cuts and controls; "+
+			"empty: all")
 	flag.StringVar(&o.page, "page", "", "`URL` of a node's page to look at instead, such as one with a panel of yours")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -58,6 +59,7 @@ func run(ctx context.Context, o options) error {
 	}{
 		{"tour", tour}, {"crowd", crowd}, {"cost", cost}, {"actors", slowActor}, {"cluster", clusters}, {"door", door},
 		{"outages", isolated("outages", outages)}, {"deaths", isolated("deaths", deaths)},
+		{"troubles", isolated("troubles", troubles)}, {"cuts", cuts}, {"controls", controls},
 	} {
 		if o.only != "" && !slices.Contains(only, look.name) {
 			continue

@@ -128,10 +128,9 @@ func (w *watched) newToken() error {
 	}
 	knock := func(token string) func() error { return func() error { return w.knock(token) } }
 	visit := func(page string) func() error { return func() error { return w.visit(page) } }
-	const asks = "document.activeElement.name === 'token' && document.activeElement.checkVisibility()"
-	const red = "getComputedStyle(document.querySelector('[role=alert]')).color !== getComputedStyle(document.body).color"
-	return steps(w.kill, start(0, token), w.soon("the page asks for the token", asks), w.old, w.shoots("token"),
-		knock(otherToken), w.says("[role=alert]", "Invalid token"), w.soon("that looks like an error", red), knock(token), w.live,
+	const red = "getComputedStyle(document.querySelector('#sign-in-error')).color !== getComputedStyle(document.body).color"
+	return steps(w.kill, start(0, token), w.soon("the page asks for the token", asksForToken), w.old, w.shoots("token"),
+		knock(otherToken), w.says("#sign-in-error", "Invalid token"), w.soon("that looks like an error", red), knock(token), w.live,
 		start(4, otherToken), visit(pageOf(4)), knock(otherToken), w.live, visit(pageOf(0)+"login"), w.live)
 }
 
@@ -177,11 +176,13 @@ func deaths(s *site) error {
 		return err
 	}
 	const table = "probe.rows('#members').map(row => row[0].slice(-1) + ' ' + row[1]).sort().join() === %q"
+	const says = "new RegExp(%q).test(document.querySelector('#state').textContent)" // a call that failed at the start shows for 10 s
 	both := func(name, members, banner, calls string) func() error {
 		at := func(node int, who string) func() error {
 			return func() error {
 				return steps(func() error { return t.visit(pageOf(node)) }, t.within(time.Minute, who+", "+name, table, members),
-					t.says("#state", banner), t.redrawn, func() error { return t.looks(name + "-" + who) })
+					t.within(time.Minute, who+"'s banner", says, banner), t.redrawn,
+					func() error { return t.looks(name + "-" + who) })
 			}
 		}
 		return func() error {

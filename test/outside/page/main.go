@@ -23,9 +23,11 @@ type options struct {
 	actors       int
 	members      int
 	cluster      bool
+	store        bool
 
 	node, admin, calls, seed string
-	client                   bool
+	name, missing            string
+	client, slow             bool
 }
 
 func main() {
@@ -38,9 +40,13 @@ func main() {
 	flag.IntVar(&o.actors, "actors", 0, "with --real: actors that the peers call; one more is stuck")
 	flag.IntVar(&o.members, "members", 0, "without --real: members of the node's cluster, none or at least two")
 	flag.BoolVar(&o.cluster, "cluster", false, "run a real cluster; at the first line of input a member joins, and at the second it dies")
+	flag.BoolVar(&o.store, "store", false, "run a member with failing durable work; at the first line of input its store fails")
 	flag.StringVar(&o.node, "node", "", "run one real node with rails at these comma-separated addresses")
 	flag.StringVar(&o.admin, "admin", "", "with --node: the address of its page")
 	flag.StringVar(&o.calls, "calls", "", "with --node: the address of a node that it keeps calling")
+	flag.StringVar(&o.missing, "missing", "", "with --calls: also call an actor that does not exist, by \"ask\" or by \"future\"")
+	flag.StringVar(&o.name, "name", "", "with --node: its name")
+	flag.BoolVar(&o.slow, "slow", false, "with --node: its snapshots take as long as on a busy host")
 	flag.StringVar(&o.seed, "seed", "", "with --node: the address of a member whose cluster it joins")
 	flag.BoolVar(&o.client, "client", false, "with --seed: run no grains, and keep calling them")
 	flag.Parse()
@@ -50,6 +56,9 @@ func main() {
 	}
 	if o.cluster {
 		do = serveCluster
+	}
+	if o.store {
+		do = serveStore
 	}
 	if o.node != "" {
 		do = serveNode

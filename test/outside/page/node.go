@@ -14,13 +14,19 @@ import (
 	"railyard/actors"
 	"railyard/actors/grain"
 	"railyard/actors/membership"
+	"railyard/admin"
 	"railyard/discovery"
 	"railyard/rail"
+	"railyard/snapshot"
 	"railyard/test/internal/nodeproc"
 )
 
-// callEvery is the pause between a node's calls.
-const callEvery = 20 * time.Millisecond
+const (
+	// callEvery is the pause between a node's calls.
+	callEvery = 20 * time.Millisecond
+	// slowSnapshot is long enough that the admin server announces its longest interval.
+	slowSnapshot = 60 * time.Millisecond
+)
 
 // serveNode runs one node with default settings, for a test to kill, freeze and restart. It shuts down when its input ends.
 func serveNode(o options) error {
@@ -30,7 +36,7 @@ func serveNode(o options) error {
 		}
 	})
 	var c *cluster.Cluster
-	config := actors.Config{Secret: secret, Admin: o.admin, AdminToken: o.token, Setup: func(n *actors.Node) (err error) {
+	config := actors.Config{Name: o.name, Secret: secret, AdminToken: o.token, Setup: func(n *actors.Node) (err error) {
 		if _, err = n.ActorSystem().Root.SpawnNamed(echo, "echo"); err != nil || o.seed == "" {
 			return err
 		}
@@ -44,15 +50,25 @@ func serveNode(o options) error {
 	for address := range strings.SplitSeq(o.node, ",") {
 		config.Rails = append(config.Rails, rail.TCP(address))
 	}
+	if !o.slow {
+		config.Admin = o.admin
+	}
 	node, err := actors.Start(actor.NewActorSystem(nodeproc.Quiet()), config)
 	if err != nil {
 		return err
 	}
-	fmt.Println(node.AdminURL())
+	url := node.AdminURL()
+	if o.slow {
+		page, err := startSlowPage(node, o.admin)
+		if err != nil {
+			return err
+		}
+		defer page.Close()
+		url = page.URL()
+	}
+	fmt.Println(url)
 	if o.calls != "" {
-		go keepCalling(func(ctx context.Context, _ int) {
-			_, _ = node.Ask(ctx, actor.NewPID(o.calls, "echo"), make([]byte, 1000))
-		})
+		go keepCalling(func(ctx context.Context, _ int) { callOnce(ctx, node, o) })
 	}
 	if o.client {
 		go keepCalling(func(ctx context.Context, i int) {
@@ -64,6 +80,25 @@ func serveNode(o options) error {
 	defer cancel()
 	_ = node.Shutdown(ctx) // its peers may have been killed
 	return nil
+}
+
+// startSlowPage serves the page of a node whose snapshots are slow.
+func startSlowPage(node *actors.Node, address string) (*admin.Server, error) {
+	return admin.Start(admin.Config{Address: address, Events: node.Events(), Drainer: node, Look: func() snapshot.Node {
+		time.Sleep(slowSnapshot)
+		return node.Snapshot()
+	}})
+}
+
+// callOnce calls the peer's echo, and the missing actor if that is wanted.
+func callOnce(ctx context.Context, node *actors.Node, o options) {
+	_, _ = node.Ask(ctx, actor.NewPID(o.calls, "echo"), make([]byte, 1000))
+	switch missing := actor.NewPID(o.calls, "missing<img src=x>"); o.missing {
+	case "ask":
+		_, _ = node.Ask(ctx, missing, []byte{1})
+	case "future":
+		_ = node.ActorSystem().Root.RequestFuture(missing, []byte{1}, time.Second).Wait()
+	}
 }
 
 // keepCalling makes calls at a steady rate. The page shows their results.

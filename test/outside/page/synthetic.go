@@ -60,6 +60,7 @@ func (m *synthetic) addCluster(n *snapshot.Node) {
 	n.Members[m.members-1].State = snapshot.MemberSilent
 	n.Members[m.members-1].Address = "<img src=x>\x1b[2J\xff"
 	n.Grains = []snapshot.GrainKind{{Kind: "<script>\u202e\xfe", Running: 1}, {Kind: "<script>\u202e\xff", Running: 2}}
+	n.Topics = snapshot.Topics{Running: 2, Subscribers: 30, Lag: 400, LagTopic: "<script>\u202e\xfe", Gaps: 5}
 }
 
 // publishEvents publishes a failure for each rail that is down, and a failure and return for one more.
