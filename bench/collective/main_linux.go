@@ -1,8 +1,8 @@
 // Command collective times a group's broadcast and the all-reduce of examples/allreduce, beside Open MPI and an earlier release.
 //
 //	go run -C bench ./collective                                  4 hosts with four links of 10 Mbit/s, 8 MiB
-//	go run -C bench ./collective -hosts 8 -mbit 100 -mpi=false -baseline v0.12.0
-//	go run -C bench ./collective -hosts 9 -mbit 0 -size 67108864 -baseline v0.12.0    over loopback, with the CPU time
+//	go run -C bench ./collective -hosts 8 -mbit 100 -mpi=false -baseline v0.13.0
+//	go run -C bench ./collective -hosts 9 -mbit 0 -size 67108864 -baseline v0.13.0    over loopback, with the CPU time
 //
 // The hosts are network namespaces, which takes root. A switch joins the NICs of each number, and each NIC is shaped in both directions.
 // One host broadcasts to the others, and all take part in the all-reduce. The contenders take turns, each after one operation that does not

@@ -4,18 +4,16 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net/netip"
 	"time"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
-	"github.com/asynkron/protoactor-go/cluster/identitylookup/disthash"
-	"github.com/asynkron/protoactor-go/remote"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"railyard/actors"
 	"railyard/actors/grain"
 	"railyard/actors/membership"
+	"railyard/bench/internal/fixed"
 	"railyard/discovery"
 	"railyard/rail"
 )
@@ -32,15 +30,15 @@ type caller func(identity string) error
 
 // start starts one member of the cluster with those addresses.
 func start(addresses []string, i int) (*cluster.Cluster, caller, error) {
-	echoes := cluster.WithKinds(cluster.NewKind(kind, actor.PropsFromFunc(func(c actor.Context) {
+	echoes := cluster.NewKind(kind, actor.PropsFromFunc(func(c actor.Context) {
 		if m, ok := c.Message().(*wrapperspb.BytesValue); ok {
 			c.Respond(m)
 		}
-	})))
+	}))
 	if *contender == "proto" {
 		return startOnRemote(addresses, i, echoes)
 	}
-	return startOnRails(addresses, i, echoes)
+	return startOnRails(addresses, i, cluster.WithKinds(echoes))
 }
 
 func startOnRails(addresses []string, i int, kinds cluster.ConfigOption) (*cluster.Cluster, caller, error) {
@@ -63,34 +61,10 @@ func startOnRails(addresses []string, i int, kinds cluster.ConfigOption) (*clust
 	}, nil
 }
 
-func startOnRemote(addresses []string, i int, kinds cluster.ConfigOption) (*cluster.Cluster, caller, error) {
-	var members fixedMembers
-	for _, address := range addresses {
-		at, err := netip.ParseAddrPort(address)
-		if err != nil {
-			return nil, nil, err
-		}
-		members = append(members, &cluster.Member{Id: address, Host: at.Addr().String(), Port: int32(at.Port()), Kinds: []string{kind}})
-	}
-	system := actor.NewActorSystem(quiet)
-	system.ID = addresses[i]
-	listen := remote.Configure(members[i].GetHost(), int(members[i].GetPort()))
-	c := cluster.New(system, cluster.Configure("echoes", members, disthash.New(), listen, kinds))
-	c.StartMember()
+func startOnRemote(addresses []string, i int, echoes *cluster.Kind) (*cluster.Cluster, caller, error) {
+	c, err := fixed.Start(actor.NewActorSystem(quiet), addresses, i, echoes)
 	return c, func(identity string) error {
 		_, err := c.Request(identity, kind, request)
 		return err
-	}, nil
+	}, err
 }
-
-// fixedMembers is a cluster.ClusterProvider whose members never change.
-type fixedMembers cluster.Members
-
-func (m fixedMembers) StartMember(c *cluster.Cluster) error {
-	c.MemberList.UpdateClusterTopology(cluster.Members(m))
-	return nil
-}
-
-func (m fixedMembers) StartClient(c *cluster.Cluster) error { return m.StartMember(c) }
-
-func (fixedMembers) Shutdown(bool) error { return nil }

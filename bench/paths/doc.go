@@ -1,6 +1,7 @@
-// Package paths has benchmarks of the whole path of a send, a call, a put, a get and a stream write, between two nodes in one process.
+// Package paths has benchmarks of the whole path of a send, a call, a put, a get, a broadcast and a stream write, between nodes in
+// one process.
 //
-// They report the CPU time, allocations and system calls of both nodes for each operation. On one CPU nothing spins, so that is the cost
+// They report the CPU time, allocations and system calls of all nodes for each operation. On one CPU nothing spins, so that is the cost
 // of the path itself. A virtual machine's speed drifts too much to compare two runs, so the program compare lets two builds take short
 // turns:
 //

@@ -46,7 +46,7 @@ type step func(context.Context) error
 func newPair(b *testing.B) *pair {
 	b.Helper()
 	p := &pair{b: b}
-	p.client, p.server = p.start(), p.start()
+	p.client, p.server = p.start(nil), p.start(nil)
 	return p
 }
 
@@ -57,9 +57,10 @@ func (p *pair) check(err error) {
 	}
 }
 
-func (p *pair) start() node {
+func (p *pair) start(kinds map[string]*actor.Props) node {
 	system := actor.NewActorSystem(actor.WithLoggerFactory(func(*actor.ActorSystem) *slog.Logger { return slog.New(slog.DiscardHandler) }))
-	n, err := actors.Start(system, actors.Config{Rails: []rail.Binding{rail.TCP("127.0.0.1:0"), rail.TCP("127.0.0.1:0")}})
+	n, err := actors.Start(system, actors.Config{Rails: []rail.Binding{rail.TCP("127.0.0.1:0"), rail.TCP("127.0.0.1:0")},
+		Kinds: kinds, JSONTypes: map[string]any{"order": order{}, "event": event{}, "checked": checkedOrder{}}})
 	p.check(err)
 	p.b.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
@@ -67,6 +68,16 @@ func (p *pair) start() node {
 		_ = n.Shutdown(ctx) // the load is cut off
 	})
 	return node{n, system.Root}
+}
+
+// acknowledger spawns an actor on the server that answers each request with one byte.
+func (p *pair) acknowledger() *actor.PID {
+	pid := p.server.root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
+		if c.Sender() != nil {
+			c.Respond([]byte{1})
+		}
+	}))
+	return actor.NewPID(p.server.Address(), pid.Id)
 }
 
 // echoes spawns actors on the server that return each string, and ignore other messages.

@@ -38,7 +38,7 @@ type host struct {
 var shareMemory = func(*actors.Config) error { return cell.ErrNoLoad }
 
 func start(s cell.Setup, system *actor.ActorSystem, rails int) (host, error) {
-	config := actors.Config{Secret: []byte("bench"), NoPolling: s.Spec.Parked}
+	config := actors.Config{Secret: []byte("the same on all nodes of the benchmark"), NoPolling: s.Spec.Parked}
 	for i := range rails {
 		config.Rails = append(config.Rails, rail.TCP(s.NIC(i)+":0"))
 	}

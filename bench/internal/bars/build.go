@@ -15,7 +15,7 @@ const (
 	// Baseline is the contender "rails", built against the release or commit that --baseline names.
 	Baseline = "baseline"
 	// Reference is the same, built against this release. It stays fixed, so that small losses cannot add up over releases.
-	Reference = "v0.12.0"
+	Reference = "v0.13.0"
 	// Perf is the command `railyard perf`.
 	Perf = "perf"
 	// UCX is ucx_perftest over TCP; UCXErrors is the same with peer error handling.

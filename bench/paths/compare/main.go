@@ -1,6 +1,6 @@
-// Compare prints the CPU time for each operation of two builds of bench/paths, and their ratio. The builds take short turns on one CPU, so
-// that changes of the machine's speed affect both alike. Each round starts new processes from new copies of the files, since the
-// layout of their memory, and of their code in the page cache, is worth several percent.
+// Compare prints the CPU time and the elapsed time for each operation of two builds of bench/paths, and marks what is 15 % worse. The
+// builds take short turns on one CPU, so that changes of the machine's speed affect both alike. Each round starts new processes from new
+// copies of the files, since the layout of their memory, and of their code in the page cache, is worth several percent.
 //
 //	compare [-rounds 9] [-turns 40] OLD NEW BENCHMARK...
 //
@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/aclements/go-moremath/stats"
+
+	"railyard/internal/support/figure"
 )
 
 type options struct {
@@ -47,24 +49,25 @@ func main() {
 
 // compare prints the medians over the rounds, and the 90 % confidence interval of the ratio.
 func (o *options) compare(name string) error {
-	var before, after, ratios stats.Sample
+	var rows [2]figure.Row
 	for range o.rounds {
 		costs, err := o.round(name)
 		if err != nil {
 			return err
 		}
-		before.Xs = append(before.Xs, costs[0])
-		after.Xs = append(after.Xs, costs[1])
-		ratios.Xs = append(ratios.Xs, costs[1]/costs[0])
+		for i := range rows {
+			rows[i].Old, rows[i].New = append(rows[i].Old, costs[0][i]), append(rows[i].New, costs[1][i])
+		}
 	}
-	median, low, high := stats.QuantileCI(o.rounds, 0.5, 0.9).SampleCI(ratios)
-	fmt.Printf("%-16s old %.0f ns, new %.0f ns, new/old %.3f (%.3f-%.3f)\n",
-		name, before.Quantile(0.5), after.Quantile(0.5), median, low, high)
+	for _, row := range rows {
+		_, low, high := stats.QuantileCI(o.rounds, 0.5, 0.9).SampleCI(stats.Sample{Xs: row.Ratios()})
+		fmt.Printf("%v (%.3f-%.3f)\n", row, low, high)
+	}
 	return nil
 }
 
-// round returns each build's CPU time for an operation, in nanoseconds.
-func (o *options) round(name string) (costs [2]float64, err error) {
+// round returns each build's costs.
+func (o *options) round(name string) (costs [2][2]figure.Figure, err error) {
 	dir, err := os.MkdirTemp("", "railyard-compare")
 	if err != nil {
 		return costs, err
@@ -91,5 +94,5 @@ func (o *options) round(name string) (costs [2]float64, err error) {
 			return costs, err
 		}
 	}
-	return [2]float64{pair[0].cost(), pair[1].cost()}, nil
+	return [2][2]figure.Figure{pair[0].costs(name), pair[1].costs(name)}, nil
 }

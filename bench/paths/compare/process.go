@@ -10,6 +10,9 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+	"time"
+
+	"railyard/internal/support/figure"
 )
 
 // process is one build that runs one benchmark.
@@ -19,6 +22,7 @@ type process struct {
 	input           io.WriteCloser
 	output          *bufio.Scanner
 	operations, cpu int64
+	elapsed         time.Duration // in its turns
 }
 
 // start copies a build to the file program, and runs that.
@@ -58,13 +62,21 @@ func (p *process) readTotals() error {
 }
 
 func (p *process) takeTurn() error {
+	began := time.Now()
+	defer func() { p.elapsed += time.Since(began) }()
 	if _, err := fmt.Fprintln(p.input); err != nil {
 		return err
 	}
 	return p.readTotals()
 }
 
-func (p *process) cost() float64 { return float64(p.cpu) / float64(p.operations) }
+// costs returns the CPU time and the elapsed time for an operation. Only the second shows an operation that waits.
+func (p *process) costs(benchmark string) [2]figure.Figure {
+	return [2]figure.Figure{
+		{Name: benchmark + ": CPU ns", Value: float64(p.cpu) / float64(p.operations)},
+		{Name: benchmark + ": elapsed ns", Value: float64(p.elapsed) / float64(p.operations)},
+	}
+}
 
 // stop ends the process, and returns an error if its benchmark has failed.
 func (p *process) stop() error {
