@@ -111,7 +111,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no quorum in its cluster, and runs no grains"
-          what_to_do: "railyard top says why. Start the members that are down, or repair the network between them."
+          what_to_do: "railyard top names the missing voters. Start the members that are down, or repair the network between them."
       - alert: RailyardQuorumLost
         expr: increase(railyard_cluster_quorum_losses_total[15m]) > 0
         labels: {severity: warning}
@@ -124,6 +124,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has removed a silent member from its cluster"
           what_to_do: "The node's log names the member. Its grains start on the others. Bring it back before more failures cost the quorum."
+      - alert: RailyardStoreUnusable
+        expr: railyard_store_usable == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the store of its durable grains, and is not ready"
+          what_to_do: "railyard top has the reason. Check the database, the network to it, and that all members have the same one."
+      - alert: RailyardDurableWorkFails
+        expr: railyard_store_failing > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} durable messages or reminders keep failing in the store of {{ $labels.instance }}"
+          what_to_do: "The node's page lists them with their errors. Fix the handler, or drop them there. A sender's later messages to that grain wait."
       - alert: RailyardRegionsRunOut
         expr: railyard_regions > 0.9 * railyard_regions_limit
         labels: {severity: warning}
