@@ -1,10 +1,12 @@
 package snapshot
 
 import (
+	"errors"
 	"slices"
 	"time"
 
 	"railyard/rail"
+	"railyard/supervision"
 )
 
 // Failover is one rail failure, from the rail's first timeout or error to its recovery. A rail that falls silent and answers again has
@@ -93,7 +95,9 @@ func (l *Log) follow(e rail.Event, entry Event) {
 	case rail.RailEnded, rail.RailGaveUp:
 		l.end(func(other railName) bool { return other == name })
 	case rail.EndpointDown:
-		l.listOutage(e.Peer, e.At, nil)
+		if !errors.Is(e.Cause, supervision.ErrGoodbye) { // a goodbye is an answer
+			l.listOutage(e.Peer, e.At, nil)
+		}
 		l.end(func(other railName) bool { return other.peer == e.Peer })
 	default: // no part of a failover
 	}

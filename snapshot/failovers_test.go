@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"railyard/rail"
+	"railyard/supervision"
 	"railyard/wire"
 )
 
@@ -102,6 +103,14 @@ func TestAnOutageThatEndsTheSessionKeepsItsRows(t *testing.T) {
 	h.at(31, rail.EndpointDown, 0, rail.Event{})
 	assert.Equal(t, []string{"rail 0 at 1: stall ?, down ?, ended", "rail 1 at 2: stall ?, down ?, ended", "rail 2 at 3: stall ?, down ?, ended"},
 		h.rows())
+	assert.Empty(t, h.silences)
+}
+
+func TestAGoodbyeBesideASilentRailIsNoOutage(t *testing.T) {
+	var h history
+	h.at(1, rail.RailSuspect, 0, rail.Event{})
+	h.at(2, rail.EndpointDown, 0, rail.Event{Cause: supervision.ErrGoodbye})
+	assert.Empty(t, h.rows())
 	assert.Empty(t, h.silences)
 }
 
