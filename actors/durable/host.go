@@ -96,7 +96,8 @@ func (h Host) Join(n *actors.Node, name string, cfg membership.Config, options .
 func (h *host) join(name string, cfg membership.Config, all []*definition, options []cluster.ConfigOption) (*cluster.Cluster, error) {
 	kinds := []*cluster.Kind{cluster.NewKind(wakerKind, actor.PropsFromProducer(func() actor.Actor { return &waker{wakers: h.wakers} }))}
 	for _, d := range all {
-		kinds = append(kinds, cluster.NewKind(d.name, actor.PropsFromProducer(func() actor.Actor { return &activation{host: h, kind: d} })))
+		props := actor.PropsFromProducer(func() actor.Actor { return &activation{host: h, kind: d} })
+		kinds = append(kinds, cluster.NewKind(d.name, props), grain.NoTopics(d.name))
 	}
 	events := h.node.ActorSystem().EventStream
 	subscription := events.Subscribe(h.sharing.observe)

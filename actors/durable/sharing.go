@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/asynkron/protoactor-go/cluster"
+
+	"railyard/actors/grain"
 )
 
 // This file finds out whether the members share one store. Each process leaves a receipt there, and looks for those of the others. So a
@@ -73,9 +75,10 @@ func (s *sharing) observe(event any) {
 			kinds[kind] = true
 		}
 	}
+	marked := slices.DeleteFunc(slices.Sorted(maps.Keys(kinds)), func(kind string) bool { return !kinds[grain.NoTopics(kind).Kind] })
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.members, s.kinds = members, slices.Sorted(maps.Keys(kinds))
+	s.members, s.kinds = members, marked
 	maps.DeleteFunc(s.found, func(process string, _ bool) bool { return members[process] == "" })
 	select {
 	case s.changed <- struct{}{}:
@@ -83,7 +86,7 @@ func (s *sharing) observe(event any) {
 	}
 }
 
-// hosted returns the kinds that any member runs.
+// hosted returns the durable kinds that any member runs.
 func (s *sharing) hosted() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -252,6 +252,11 @@ func (t *topics) SetGrain(ctx context.Context, name, identity, kind string, on b
 	}
 	ctx, cancel := withLimit(ctx)
 	defer cancel()
+	if on {
+		if err := t.checkSubscribable(ctx, name, identity, kind); err != nil {
+			return err
+		}
+	}
 	return t.setReader(ctx, name, readerKey{kind: kind, identity: identity}, on)
 }
 

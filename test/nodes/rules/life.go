@@ -3,6 +3,7 @@ package rules
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -10,7 +11,9 @@ import (
 	"github.com/asynkron/protoactor-go/cluster"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"railyard/actors"
 	"railyard/actors/durable"
 )
 
@@ -30,16 +33,24 @@ type (
 )
 
 var lifeRules = []rule{
-	{name: "a publication to a durable grain is logged", check: func(s *site) {
+	{name: "a durable grain cannot subscribe", check: func(s *site) {
+		id := cluster.NewClusterIdentity("a", "counter")
+		s.Restart(client) // it does not know the members yet
+		require.ErrorIs(s.t, changes.Subscribe(s.ctx, s.node(), "k", id), actors.ErrNotAllowed)
+		_, err := cluster.GetCluster(s.node().ActorSystem()).SubscribeByClusterIdentity("changes/k", id)
+		require.ErrorIs(s.t, err, actors.ErrNotAllowed)
+		require.NoError(s.t, changes.Unsubscribe(s.ctx, s.node(), "k", id))
+	}},
+	{name: "a plain message to a durable grain is logged", check: func(s *site) {
 		const line = "a durable grain ignores"
 		s.add("a", 1)
 		require.NoError(s.t, s.Stop(0))
 		require.NotContains(s.t, s.log.String(), line)
 		s.Restart(0)
-		require.NoError(s.t, changes.Subscribe(s.ctx, s.node(), "k", cluster.NewClusterIdentity("a", "counter")))
-		require.NoError(s.t, changes.Publish(s.ctx, s.node(), "k", Counter{}))
-		time.Sleep(3 * time.Second)
-		require.Contains(s.t, s.log.String(), line)
+		s.add("a", 1)
+		system := s.node().ActorSystem()
+		system.Root.Send(cluster.GetCluster(system).Get("a", "counter"), wrapperspb.String("hello"))
+		require.Eventually(s.t, func() bool { return strings.Contains(s.log.String(), line) }, time.Minute, 10*time.Millisecond)
 	}},
 	{name: "a deleted grain leaves nothing, and repeats nothing", prepare: keepingAMinute, check: func(s *site) {
 		once := func() int {
