@@ -3,6 +3,7 @@ package grain
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/asynkron/protoactor-go/actor"
 	"github.com/asynkron/protoactor-go/cluster"
@@ -22,6 +23,8 @@ var errCannotSubscribe = cause.Reword(actors.ErrNotAllowed, "this kind takes no 
 func NoTopics(kind string) *cluster.Kind {
 	return cluster.NewKind(noTopicsPrefix+kind, actor.PropsFromFunc(func(actor.Context) {}))
 }
+
+func isMark(kind string) bool { return strings.HasPrefix(kind, noTopicsPrefix) }
 
 func (t *topics) checkSubscribable(ctx context.Context, name, identity, kind string) error {
 	if len(t.view.Load().list()) == 0 { // a node that has found the topic knows the members

@@ -15,6 +15,7 @@ import (
 
 	"railyard/actors"
 	"railyard/actors/durable"
+	"railyard/actors/grain"
 )
 
 type (
@@ -40,6 +41,14 @@ var lifeRules = []rule{
 		_, err := cluster.GetCluster(s.node().ActorSystem()).SubscribeByClusterIdentity("changes/k", id)
 		require.ErrorIs(s.t, err, actors.ErrNotAllowed)
 		require.NoError(s.t, changes.Unsubscribe(s.ctx, s.node(), "k", id))
+	}},
+	{name: "the mark of a durable kind has no counters", check: func(s *site) {
+		var kinds []string
+		for _, k := range s.Node(0).Snapshot().Grains {
+			kinds = append(kinds, k.Kind)
+		}
+		require.Contains(s.t, kinds, "counter")
+		require.NotContains(s.t, kinds, grain.NoTopics("counter").Kind)
 	}},
 	{name: "a plain message to a durable grain is logged", check: func(s *site) {
 		const line = "a durable grain ignores"
