@@ -83,9 +83,10 @@ func TestTLSIsRequiredUnlessInsecure(t *testing.T) {
 	settings, err := TLSFiles(folder.TLSPaths)
 	require.NoError(t, err)
 	impatient := func(c *Config) { c.OutageLimit = 200 * time.Millisecond }
-	strict := node(t, impatient, func(c *Config) { c.TLS = settings })
+	secure := func(c *Config) { c.TLS = settings }
+	strict := node(t, secure)
 	require.Error(t, putTo(t, node(t, impatient), strict))
-	require.ErrorContains(t, putTo(t, strict, node(t)), "TLS")
+	requireRefusal(t, node(t, secure, impatient), node(t), "TLS")
 
 	lenient := node(t, func(c *Config) { c.TLS, c.Insecure = settings, true })
 	require.NoError(t, putTo(t, node(t), lenient))

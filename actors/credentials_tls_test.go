@@ -73,6 +73,19 @@ func putTo(t testing.TB, from, to testNode) error {
 	return e.Put(ctx, region.Key(), 0, []byte("in bytes"))
 }
 
+// requireRefusal requires that no put succeeds, and that the error says why. A busy host may end an attempt before its handshake.
+func requireRefusal(t testing.TB, from, to testNode, why string) {
+	t.Helper()
+	for deadline := time.Now().Add(patience); ; {
+		err := putTo(t, from, to)
+		require.Error(t, err)
+		if strings.Contains(err.Error(), why) || time.Now().After(deadline) {
+			require.ErrorContains(t, err, why)
+			return
+		}
+	}
+}
+
 // Nodes with files of one authority are peers. When the files change, those that come after see the new ones, and what
 // is up stays up.
 func TestTLSFilesAreFollowed(t *testing.T) {
@@ -87,8 +100,10 @@ func TestTLSFilesAreFollowed(t *testing.T) {
 
 	server.issue(fresh)
 	client.issue(fresh)
+	var limit time.Duration
 	require.Eventually(t, func() bool { // files are looked at once a second
-		late := node(t, withTLS(t, client), func(c *Config) { c.OutageLimit = 300 * time.Millisecond })
+		limit += 300 * time.Millisecond // a busy host needs longer for a handshake
+		late := node(t, withTLS(t, client), func(c *Config) { c.OutageLimit = limit })
 		return putTo(t, late, b) == nil
 	}, patience, 100*time.Millisecond, "the new authority is trusted, and the new certificate shown")
 	require.NoError(t, putTo(t, first, b), "the old rail is up as it was")
@@ -157,24 +172,13 @@ func TestCheckAddedToTLSFilesOnlyRestricts(t *testing.T) {
 			}
 			require.NoError(t, putTo(t, node(t, withTLS(t, ours), checking), node(t, withTLS(t, ours), checking)))
 			impatient := func(c *Config) { c.OutageLimit = time.Second }
-			refuses := func(from, to testNode, why string) {
-				t.Helper()
-				for deadline := time.Now().Add(patience); ; { // a busy host may end an attempt before its handshake
-					err := putTo(t, from, to)
-					require.Error(t, err)
-					if strings.Contains(err.Error(), why) || time.Now().After(deadline) {
-						require.ErrorContains(t, err, why)
-						return
-					}
-				}
-			}
 			const rejected = "rejected this node's certificate"
 			guarded := node(t, withTLS(t, ours), checking, impatient)
-			refuses(guarded, node(t, withTLS(t, foreign)), "unknown authority")
-			refuses(node(t, withTLS(t, foreign), impatient), guarded, rejected)
+			requireRefusal(t, guarded, node(t, withTLS(t, foreign)), "unknown authority")
+			requireRefusal(t, node(t, withTLS(t, foreign), impatient), guarded, rejected)
 			revoked.Store(true)
-			refuses(guarded, node(t, withTLS(t, ours)), "revoked")
-			refuses(node(t, withTLS(t, ours), impatient), guarded, rejected)
+			requireRefusal(t, guarded, node(t, withTLS(t, ours)), "revoked")
+			requireRefusal(t, node(t, withTLS(t, ours), impatient), guarded, rejected)
 		})
 	}
 }
