@@ -66,7 +66,7 @@ func TestShutdownGivesEachCauseOnce(t *testing.T) {
 	a := node(t, func(c *Config) {
 		c.Rails = loopback(3).Rails
 		c.Peers = [][]string{addresses}
-		c.OutageLimit = 3 * time.Second
+		c.OutageLimit = patience / 2
 	})
 	a.sys.Root.Send(actor.NewPID(addresses[0], "x"), text("?"))
 	err := a.Shutdown(testContext(t))

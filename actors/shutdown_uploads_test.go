@@ -66,7 +66,7 @@ func TestShutdownLeavesMemoryMappedForABusyActor(t *testing.T) {
 		cfg := actors.Config{Rails: []rail.Binding{rail.TCP("127.0.0.1:0")}, ShutdownWait: 200 * time.Millisecond}
 		server, err := actors.Start(quietSystem(), cfg)
 		require.NoError(t, err)
-		client, err := actors.Start(quietSystem(), cfg)
+		client, err := actors.Start(quietSystem(), actors.Config{Rails: cfg.Rails})
 		require.NoError(t, err)
 		memory, err := server.Alloc(4096)
 		require.NoError(t, err)

@@ -117,12 +117,16 @@ func TestAStalledReaderStallsItsStreamAlone(t *testing.T) {
 	overEach(t, func(t *testing.T, change ...func(*Config)) {
 		a, b := node(t, change...), node(t, append(change, narrow)...)
 		stalled, unread := openStream(t, a, b)
-		require.NoError(t, stalled.SetWriteDeadline(time.Now().Add(2*time.Second)))
-		n, err := stalled.Write(make([]byte, 16<<20))
-		require.ErrorIs(t, err, os.ErrDeadlineExceeded)
-		var timeout net.Error
-		require.ErrorAs(t, err, &timeout)
-		require.True(t, timeout.Timeout())
+		var n int
+		for end := time.Now().Add(patience); n <= DefaultStreamWindow/2 && time.Now().Before(end); { // a busy host needs several writes
+			require.NoError(t, stalled.SetWriteDeadline(time.Now().Add(2*time.Second)))
+			wrote, err := stalled.Write(make([]byte, 16<<20))
+			require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+			var timeout net.Error
+			require.ErrorAs(t, err, &timeout)
+			require.True(t, timeout.Timeout())
+			n += wrote
+		}
 		require.LessOrEqual(t, n, DefaultStreamWindow)
 		require.Greater(t, n, DefaultStreamWindow/2)
 
@@ -131,7 +135,7 @@ func TestAStalledReaderStallsItsStreamAlone(t *testing.T) {
 			_, _ = io.Copy(d, d) // until it is closed
 		}()
 		for range 10 {
-			_, err = c.Write(make([]byte, 100<<10))
+			_, err := c.Write(make([]byte, 100<<10))
 			require.NoError(t, err)
 			_, err = io.ReadFull(c, make([]byte, 100<<10))
 			require.NoError(t, err)

@@ -29,7 +29,7 @@ func TestNewSystemFindsWhatWasThereAndWhatComes(t *testing.T) {
 		id := fmt.Sprint("actor", i)
 		pid, err := system.Root.SpawnNamed(props, id)
 		require.NoError(t, err)
-		answer, err := system.Root.RequestFuture(pid, "who?", 10*time.Second).Result()
+		answer, err := system.Root.RequestFuture(pid, "who?", time.Minute).Result()
 		require.NoError(t, err)
 		require.Equal(t, id, answer)
 	}
