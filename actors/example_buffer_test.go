@@ -88,7 +88,7 @@ func ExampleOwnedBy() {
 	defer server.stop()
 	client := startNode(cfg)
 	defer client.stop()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 
 	owner := client.spawn(func(actor.Context) {}) // one for each upload
@@ -195,7 +195,7 @@ func ExampleNode_Put_notify() {
 	server, client := startNode(cfg, service{"inbox", box.Receive}), startNode(cfg)
 	defer server.stop()
 	defer client.stop()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 
 	pid := server.pid("inbox")

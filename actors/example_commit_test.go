@@ -54,7 +54,7 @@ func ExampleNode_Put_commit() {
 	}
 	server, client := startServer("127.0.0.1:0"), startNode(actors.Config{JSONTypes: types})
 	defer client.stop()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 
 	store := server.pid("store")

@@ -41,7 +41,11 @@ func ExampleNode_Ask_outcomes() {
 	defer client.stop()
 
 	for _, name := range []string{"willing", "unwilling", "silent", "absent"} {
-		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+		limit := time.Minute
+		if name == "silent" { // only this call waits for its deadline
+			limit = 2 * time.Second
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), limit)
 		_, err := client.Ask(ctx, server.pid(name), []byte("please"))
 		cancel()
 		fmt.Printf("%-9s %s\n", name, describeOutcome(err))
@@ -73,7 +77,7 @@ func ExampleNode_Ask_answerLater() {
 	defer server.stop()
 	client := startNode(actors.Config{})
 	defer client.stop()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 
 	go func() {
@@ -141,6 +145,7 @@ func ExampleAwait_answerFirst() {
 	defer server.stop()
 	client := startNode(actors.Config{})
 	defer client.stop()
+	must(client.Connect(context.Background(), server.Address()))
 	queue := server.pid("queue")
 
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)

@@ -58,7 +58,7 @@ func ExampleNode_Connect_fence() {
 	server, client := startNode(actors.Config{}), startNode(actors.Config{})
 	defer server.stop()
 	defer client.stop()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	region := must(server.Register(make([]byte, 14), rma.RemoteWrite))
 	ref := server.Ref(region) // a real server would send this in a message

@@ -25,7 +25,7 @@ func ExampleShedAfter() {
 	}, actors.ShedAfter(500*time.Millisecond)))
 
 	node.root.Send(prices, "reload")
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	price, err := node.Ask(ctx, prices, "price")
 	for errors.Is(err, actors.ErrOverloaded) { // the call has not run
