@@ -3,6 +3,7 @@ package endpoint
 import (
 	"bytes"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -63,6 +64,7 @@ func TestRestartedPeerReplacesItsSilentSession(t *testing.T) {
 		require.Equal(t, wire.RefusalCode_OLD_SESSION_ALIVE, next.join(t, 1))
 		require.NoError(t, old.Err())
 		eventually(t, "the new life is taken", func() (bool, any) {
+			time.Sleep(100 * time.Millisecond) // each attempt keeps a connection until the test ends
 			return next.join(t, 1) == wire.RefusalCode_OK, old.Rails()
 		})
 		require.ErrorIs(t, old.Err(), rma.ErrPeerRestarted)
@@ -88,6 +90,7 @@ func TestLateHelloFromDeadProcessEndsNoSession(t *testing.T) {
 		require.Equal(t, wire.RefusalCode_OK, after.join(t, 3), "it goes on")
 		// An incarnation that is challenged from now on must be a later one, so it is accepted.
 		eventually(t, "the third life is taken", func() (bool, any) {
+			time.Sleep(100 * time.Millisecond) // each attempt keeps a connection until the test ends
 			return c.newIncarnation(12).join(t, 1) == wire.RefusalCode_OK, e.Rails()
 		})
 		require.ErrorIs(t, e.Err(), rma.ErrPeerRestarted)

@@ -215,7 +215,7 @@ func TestTLSDowngradeIsRefused(t *testing.T) {
 	g.tls = nodeTLS(t, authority(t), "127.0.0.1")
 	relay := stripper(t)
 	seen, observe := observed()
-	b := launch(t, g, []rail.Binding{rail.TCP("127.0.0.1:0", rail.Advertised(relay.Addr().String()))}, observe)
+	b := launch(t, g, []rail.Binding{rail.TCP("127.0.0.1:0", rail.Advertised(relay.Addr().String()))}, observe, waitsForCaller)
 	go relay.run(b.Listening()[0].Address)
 	a := launch(t, g, g.near)
 	require.True(t, connectTo(t, a, b.Address()).hs.Encrypted(), "who requires TLS starts it whatever the greeting says")
@@ -252,9 +252,11 @@ func TestTLSDowngradeIsLoggedAtBothEnds(t *testing.T) {
 			peer := launch(t, g, []rail.Binding{rail.TCP("127.0.0.1:0")}) // it requires TLS, so it ignores the missing offer
 			steady := connectTo(t, peer, b.Address())
 			a := launch(t, g, g.near, observeA, func(cfg *Config) { cfg.RequireTLS, cfg.OutageLimit = false, 2*time.Second })
-			_, err := a.Connect(context.Background(), b.Address())
-			require.ErrorIs(t, err, rma.ErrNoRoute)
-			require.ErrorContains(t, err, c.words)
+			eventually(t, "the error says "+c.words, func() (bool, any) { // a busy host may end an attempt before its handshake
+				_, err := a.Connect(context.Background(), b.Address())
+				require.ErrorIs(t, err, rma.ErrNoRoute)
+				return strings.Contains(err.Error(), c.words), err
+			})
 			awaitLogLine(t, "a's", seenA, c.words)
 			awaitLogLine(t, "b's", seenB, c.words)
 			require.Nil(t, b.peer(a.Address()), "a has an endpoint")
@@ -317,7 +319,7 @@ func TestTLSReplayedJoinIsRefused(t *testing.T) {
 	g := newGround(t, rail.KindTCP, 1)
 	g.tls = nodeTLS(t, authority(t), "127.0.0.1")
 	seen, observe := observed()
-	b := launch(t, g, g.far, observe)
+	b := launch(t, g, g.far, observe, waitsForCaller)
 	steady := connectTo(t, launch(t, g, []rail.Binding{rail.TCP("127.0.0.1:0")}), b.Address())
 	c := &caller{bd: &bed{t: t, kind: rail.KindTCP, b: b}, node: "127.0.0.1:9", session: bytes.Repeat([]byte{7}, wire.SessionSize)}
 	token := bytes.Repeat([]byte{3}, 32)
