@@ -11,8 +11,13 @@ import (
 	"railyard/rma"
 )
 
-// soon bounds a call that must not wait for the network. It is generous because the machine may be busy.
-const soon = 5 * time.Second
+// soon bounds a call that must not wait for the network. In real time the machine may be busy, so it only rules out the OutageLimit.
+func soon() time.Duration {
+	if inBubble() {
+		return 5 * time.Second
+	}
+	return patience * 2 / 3
+}
 
 // within runs f and fails the test if it takes longer than limit.
 func within(t testing.TB, limit time.Duration, what string, f func()) {
@@ -67,7 +72,7 @@ func TestCancelWithoutAnyRailReportsUnknownOutcome(t *testing.T) {
 				op, region, source := startStuckPut(bd, outage.cut)
 				ctx, done := context.WithTimeout(context.Background(), 100*time.Millisecond)
 				defer done()
-				within(t, soon, "Cancel ends at its deadline", func() {
+				within(t, soon(), "Cancel ends at its deadline", func() {
 					require.ErrorIs(t, op.Cancel(ctx), rma.ErrOutcomeUnknown)
 				})
 				require.True(t, op.Finished())
@@ -114,7 +119,7 @@ func TestCancelBeforeTheFirstByteNeedsNoRail(t *testing.T) {
 			return bd.ab.s.Silent(), nil
 		})
 		op := bd.ab.StartPut(region.Key(), 0, make([]byte, 1<<20))
-		within(t, soon, "Cancel needs no network", func() {
+		within(t, soon(), "Cancel needs no network", func() {
 			require.NoError(t, op.Cancel(context.Background()))
 		})
 		require.ErrorIs(t, op.Err(), rma.ErrCanceled)
@@ -131,7 +136,7 @@ func TestCancelByContextReturnsWithinCancelWait(t *testing.T) {
 		startStuckWith(bd, outages[0].cut, func(key rma.Key, source []byte) {
 			go func() { put <- bd.ab.Put(ctx, key, 0, source) }()
 		})
-		within(t, soon, "Put ends with its context", func() {
+		within(t, soon(), "Put ends with its context", func() {
 			end()
 			err := <-put
 			require.ErrorIs(t, err, rma.ErrOutcomeUnknown)
@@ -147,7 +152,7 @@ func TestRevokeWithoutAnyRailBlocksLateWrites(t *testing.T) {
 			runOver(t, kind, outage.name, func(t *testing.T) {
 				bd := newBed(t, kind, bedSpec{})
 				op, region, source := startStuckPut(bd, outage.cut)
-				within(t, soon, "Revoke is local", func() { require.NoError(t, region.Revoke()) })
+				within(t, soon(), "Revoke is local", func() { require.NoError(t, region.Revoke()) })
 				fill(region.Bytes(), 42)
 				require.False(t, op.Finished())
 				bd.heal()

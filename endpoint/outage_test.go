@@ -233,7 +233,7 @@ func TestPeerShutdownFinishesAcceptedWorkAndFailsTheRest(t *testing.T) {
 		ctx, done := context.WithTimeout(context.Background(), patience)
 		defer done()
 		require.NoError(t, bd.b.Shutdown(ctx))
-		within(t, soon, "the goodbye is heard", func() { <-bd.ab.Done() })
+		within(t, soon(), "the goodbye is heard", func() { <-bd.ab.Done() })
 		require.ErrorIs(t, bd.ab.Err(), rma.ErrEndpointDown)
 		require.ErrorIs(t, bd.ab.Err(), supervision.ErrGoodbye)
 		tk.finish() // every message that the departing node had accepted has arrived

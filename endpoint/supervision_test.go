@@ -200,7 +200,7 @@ func TestCustomPolicyDecidesWhatHappensToARail(t *testing.T) {
 			require.Empty(t, bd.a.events.of(rail.RailRejoined))
 			require.NotEqual(t, rail.Up, bd.ab.Rails()[1].State)
 			bd.cables[0].Reset()
-			within(t, soon, "without a rail left the endpoint ends", func() { <-bd.ab.Done() })
+			within(t, soon(), "without a rail left the endpoint ends", func() { <-bd.ab.Done() })
 			require.ErrorIs(t, bd.ab.Err(), rma.ErrEndpointDown)
 		})
 		runOver(t, kind, "reroute", func(t *testing.T) {
@@ -219,7 +219,7 @@ func TestCustomPolicyDecidesWhatHappensToARail(t *testing.T) {
 		runOver(t, kind, "escalate", func(t *testing.T) {
 			bd := bedOf(t, supervision.Escalate)
 			bd.cables[1].Reset()
-			within(t, soon, "the endpoint ends", func() { <-bd.ab.Done() })
+			within(t, soon(), "the endpoint ends", func() { <-bd.ab.Done() })
 			require.ErrorIs(t, bd.ab.Err(), rma.ErrEndpointDown)
 			var f *supervision.Failure
 			require.ErrorAs(t, bd.ab.Err(), &f)

@@ -51,11 +51,11 @@ func TestWaitEndsWithItsContext(t *testing.T) {
 	case err := <-left:
 		assert.ErrorIs(t, err, context.DeadlineExceeded)
 		assert.False(t, op.Finished())
-	case <-time.After(10 * time.Second):
+	case <-time.After(patience):
 		t.Error("it waits for ever")
 	}
 	close(far.free)
-	require.Eventually(t, op.Finished, 10*time.Second, time.Millisecond)
+	require.Eventually(t, op.Finished, patience, time.Millisecond)
 }
 
 // If a put completes just as its context ends, the caller gets its real result, and not an error that says that it continues.
