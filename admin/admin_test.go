@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -146,15 +147,17 @@ func TestOneSnapshotIsForAll(t *testing.T) {
 }
 
 func TestWhatTakesLongToMakeIsMadeSeldom(t *testing.T) {
-	s := state{sample: func() []byte {
-		time.Sleep(20 * time.Millisecond)
-		return []byte("{}")
-	}}
-	_, first, left := s.now()
-	assert.Greater(t, left, 3*sampleEvery, "a hundredth of the time is for snapshots")
-	assert.LessOrEqual(t, left, slowest)
-	_, second, _ := s.now()
-	assert.Equal(t, first, second)
+	synctest.Test(t, func(t *testing.T) {
+		s := state{sample: func() []byte {
+			time.Sleep(20 * time.Millisecond)
+			return []byte("{}")
+		}}
+		_, first, left := s.now()
+		assert.Greater(t, left, 3*sampleEvery, "a hundredth of the time is for snapshots")
+		assert.LessOrEqual(t, left, slowest)
+		_, second, _ := s.now()
+		assert.Equal(t, first, second)
+	})
 }
 
 // stream reads snapshots off a stream until it has so many.
