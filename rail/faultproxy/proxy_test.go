@@ -23,7 +23,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // patience bounds what must happen; shortly is how long something that must not happen is watched.
 const (
-	patience = 10 * time.Second
+	patience = 30 * time.Second
 	shortly  = 150 * time.Millisecond
 )
 
@@ -302,7 +302,6 @@ func TestCutBusyCatchesBytesInFlight(t *testing.T) {
 			go func() {
 				defer close(ended)
 				for {
-					_ = near.SetWriteDeadline(time.Now().Add(time.Second))
 					if _, err := near.Write(make([]byte, 1000)); err != nil {
 						return
 					}

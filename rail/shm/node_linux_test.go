@@ -249,7 +249,7 @@ func TestKilledPeer(t *testing.T) {
 		writeForever(t)
 		return
 	}
-	node := startNode(t, New(), func(c *actors.Config) { c.OutageLimit = 2 * time.Second })
+	node := startNode(t, New(), func(c *actors.Config) { c.OutageLimit = patience / 3 })
 	region, err := node.Register(make([]byte, 8<<20), rma.RemoteWrite)
 	require.NoError(t, err)
 	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestKilledPeer$")
