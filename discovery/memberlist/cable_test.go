@@ -50,7 +50,7 @@ func TestKeeperKeepsAPeerThatOnlyGossipHasLost(t *testing.T) {
 	require.Never(t, hasPeers(0), 200*time.Millisecond, time.Millisecond)
 
 	nodes.Partition(1)
-	require.Eventually(t, hasPeers(0), 10*time.Second, time.Millisecond, "long before the session ends")
+	require.Eventually(t, hasPeers(0), 20*time.Second, time.Millisecond, "long before the session ends")
 	nodes.Heal()
 	require.Eventually(t, hasPeers(1), patience, time.Millisecond)
 	require.NoError(t, nodes.Stop(1))

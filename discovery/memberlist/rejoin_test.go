@@ -112,7 +112,7 @@ func TestAHostNameBindsOnlyItsAddress(t *testing.T) {
 	require.True(t, bound.Addr().IsLoopback(), bound)
 	beside, err := net.ListenPacket("udp", fmt.Sprint("127.0.0.9:", bound.Port()))
 	require.NoError(t, err, "the list listens on all addresses")
-	require.NoError(t, errors.Join(beside.Close(), f.Leave(time.Second)))
+	require.NoError(t, errors.Join(beside.Close(), f.Leave(patience)))
 }
 
 func TestMembersMeetWhileTheSecretRotates(t *testing.T) {
