@@ -88,7 +88,7 @@ func (t Topic[E]) Publish(ctx context.Context, n *actors.Node, key string, event
 
 // Subscribe has an actor or a grain get each E and [*Gap] as a message. It has no effect on one that has subscribed.
 //
-// For a durable grain, it fails with actors.ErrNotAllowed. Subscribe a plain one that calls it.
+// It fails with actors.ErrNotAllowed for a kind that a member runs as durable grains. Subscribe a plain one that calls them.
 //
 // An actor's subscription ends when it stops. If it is on another node, that node's Config.Allow and Config.Authorize must admit it.
 // A grain's lasts for as long as the cluster has a member, and each publication activates the grain.

@@ -74,7 +74,7 @@ func Unpack(root, name, dir string, excluded ...string) error {
 	if err = errors.Join(err, os.MkdirAll(dir, 0o755)); err != nil {
 		return fmt.Errorf("exporting %s: %w", name, err)
 	}
-	tar := exec.Command("tar", "-xC", dir)
+	tar := exec.Command("tar", "--no-same-owner", "-xC", dir)
 	tar.Stdin = bytes.NewReader(archive)
 	if out, err := tar.CombinedOutput(); err != nil {
 		return fmt.Errorf("unpacking %s: %w: %s", name, err, out)

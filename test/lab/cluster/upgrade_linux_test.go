@@ -12,11 +12,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"railyard/internal/support/release"
 	"railyard/test/internal/counters"
 )
 
-// lastRelease is v0.13.0.
-const lastRelease = "001e99b5"
+const lastRelease = "v0.13.0"
 
 // buildEarlier returns this package's member program, built with the last release.
 func buildEarlier(t *testing.T) string {
@@ -31,8 +31,7 @@ func buildEarlier(t *testing.T) string {
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, "%s", out)
 	}
-	run("../../..", "git", "archive", "--output", filepath.Join(tree, "release.tar"), lastRelease)
-	run(tree, "tar", "--no-same-owner", "-xf", "release.tar")
+	require.NoError(t, release.Unpack("../../..", lastRelease, tree))
 	run(".", "cp", "member_linux_test.go", dir)
 	run(".", "cp", "-r", "../../internal/counters", filepath.Join(tree, "test", "internal"))
 	run(dir, "go", "test", "-c", "-trimpath", "-vet=off", "-o", "member", "member_linux_test.go")

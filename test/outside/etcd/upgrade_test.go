@@ -14,10 +14,11 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"railyard/internal/support/release"
 )
 
-// lastRelease is v0.13.0.
-const lastRelease = "001e99b5"
+const lastRelease = "v0.13.0"
 
 const disthashLookup = `package etcd
 
@@ -41,8 +42,7 @@ func buildEarlier(t *testing.T) string {
 		out, err := cmd.CombinedOutput()
 		require.NoError(t, err, "%s", out)
 	}
-	run("../../..", "git", "archive", "--output", filepath.Join(tree, "release.tar"), lastRelease)
-	run(tree, "tar", "-xf", "release.tar")
+	require.NoError(t, release.Unpack("../../..", lastRelease, tree))
 	run(".", "cp", "member_test.go", dir)
 	run(".", "cp", "-r", "../../internal/counters", filepath.Join(tree, "test", "internal"))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "lookup_test.go"), []byte(disthashLookup), 0o600))
