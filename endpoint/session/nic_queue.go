@@ -6,11 +6,11 @@ import (
 	"railyard/endpoint/session/share"
 )
 
-// maxQueueWait is the longest silence that the data of other connections explains.
+// maxQueueWait is the longest silence that the data of other sessions explains.
 const maxQueueWait = time.Second
 
-// nicQueue tells a connection whose bulk data waits behind that of others at its NIC from one that has fallen silent (rule 31). Pings do
-// not show that queue: they may pass it, and it forms faster than they are answered.
+// nicQueue tells a connection whose bulk data waits behind that of other sessions at its NIC from one that has fallen silent (rule 31).
+// Pings do not show that queue: they may pass it, and it forms faster than they are answered.
 //
 // The sign is that the NIC keeps delivering the others' data, about as fast as it could deliver ours. A failed NIC delivers nothing, and
 // one that serves only slower peers too little. Beyond a failure further on, it soon has delivered all that can have been ahead.
@@ -51,13 +51,13 @@ func (q *nicQueue) acked(g *Generation, bytes uint64) {
 	}
 }
 
-// explainsUntil returns until when the data of other connections explains that g has had no Ack, or 0 if it does not.
+// explainsUntil returns until when the data of other sessions explains that g has had no Ack, or 0 if it does not.
 func (q *nicQueue) explainsUntil(g *Generation) time.Duration {
 	if !q.sending {
 		return 0
 	}
 	s, acked := g.s, q.nic.Acked()
-	ahead := uint64(q.others()) * uint64(s.firstFlight())
+	ahead := uint64(q.foreign(s)) * uint64(s.firstFlight())
 	if acked-q.began >= ahead {
 		return 0
 	}
@@ -87,6 +87,18 @@ func (g *Generation) twoBurstsTake() time.Duration {
 // excuses reports whether a suspect must be spared. That takes a NIC which has delivered a burst during its silence.
 func (q *nicQueue) excuses(g *Generation) bool {
 	return g.s.now < q.explainsUntil(g) && q.moved > q.began
+}
+
+// foreign returns how many connections of other sessions than s have bulk data in flight through the NIC. Those of s share its path, and
+// fall silent with it.
+func (q *nicQueue) foreign(s *Session) int {
+	n := q.nic.Senders()
+	for g := range s.lanes.live() {
+		if g.nic.sending && g.nic.nic == q.nic {
+			n--
+		}
+	}
+	return n
 }
 
 // others returns how many other connections have bulk data in flight through the NIC.

@@ -69,6 +69,17 @@ func TestAnUnmeasuredLaneWaitsNoLongerThanAMeasuredOne(t *testing.T) {
 	assert.LessOrEqual(t, h.now-began, 10*time.Millisecond)
 }
 
+func TestASessionsOwnConnectionsExplainNoSilence(t *testing.T) {
+	h := newRecallRig(t, 0)
+	nic := h.shareNIC(1)
+	h.gens[1][0].nic = nicQueue{nic: nic, sending: true}
+	g := h.strand(0, func() { h.put(64<<10, nil) })
+	require.Equal(t, 2, nic.Senders())
+	assert.Zero(t, g.nic.explainsUntil(g))
+	nic.AddSenders(1)
+	assert.Greater(t, g.nic.explainsUntil(g), h.now)
+}
+
 func TestASuspectIsSparedOnlyWhileItsNICDelivers(t *testing.T) {
 	h := newRecallRig(t, 0)
 	nic := h.shareNIC(7)
