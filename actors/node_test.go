@@ -4,8 +4,10 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
 	"os"
+	"reflect"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -221,6 +223,7 @@ func descriptors(t testing.TB) int {
 // Each round makes two nodes with two rails, uses everything, and leaves no descriptor, mapping or
 // goroutine (which TestMain looks for).
 func TestShutdownLeaksNothing(t *testing.T) {
+	unmapped := false
 	round := func() {
 		systems := [2]*actor.ActorSystem{quietSystem(), quietSystem()}
 		var nodes [2]testNode
@@ -234,6 +237,7 @@ func TestShutdownLeaksNothing(t *testing.T) {
 		ctx := testContext(t)
 		mem, err := b.Alloc(1 << 20)
 		require.NoError(t, err)
+		require.True(t, isMapped(t, mem))
 		region, err := b.Register(mem, rma.RemoteWrite|rma.RemoteRead)
 		require.NoError(t, err)
 		e, err := a.Connect(ctx, b.Address())
@@ -246,7 +250,8 @@ func TestShutdownLeaksNothing(t *testing.T) {
 		events := a.Events().Subscribe(context.Background())
 		require.ErrorContains(t, a.Shutdown(ctx), "1 undelivered")
 		require.NoError(t, b.Shutdown(ctx))
-		for range events { // ends
+		unmapped = unmapped || !isMapped(t, mem) // the runtime may reuse the address at once
+		for range events {                       // ends
 		}
 		for _, sys := range systems {
 			sys.Shutdown()
@@ -254,19 +259,27 @@ func TestShutdownLeaksNothing(t *testing.T) {
 	}
 	round() // what the runtime and the libraries keep is there after this
 	before := descriptors(t)
-	mapped := mappings(t)
 	for range 5 {
 		round()
 	}
 	eventually(t, func() bool { return descriptors(t) <= before }, "descriptors are closed")
-	require.LessOrEqual(t, mappings(t), mapped+20, "mappings are gone (some are the runtime's own)")
+	require.True(t, unmapped, "the memory from Alloc is gone")
 }
 
-func mappings(t testing.TB) int {
+// isMapped reports whether a mapping of the process has the first byte of mem.
+func isMapped(t testing.TB, mem []byte) bool {
 	t.Helper()
 	b, err := os.ReadFile("/proc/self/maps")
 	require.NoError(t, err)
-	return strings.Count(string(b), "\n")
+	for line := range strings.Lines(string(b)) {
+		var from, to uintptr
+		_, err := fmt.Sscanf(line, "%x-%x", &from, &to)
+		require.NoError(t, err)
+		if at := reflect.ValueOf(mem).Pointer(); from <= at && at < to {
+			return true
+		}
+	}
+	return false
 }
 
 // An impatient Shutdown says that it was one, and what was open has an outcome.

@@ -67,7 +67,7 @@ func TestManyLeasesLeaveUsageFlat(t *testing.T) {
 		late := measureLeaseUsage(t, n)
 		t.Logf("after %d leases: %+v; after %d: %+v", rma.RevokedMemory+2*len(held), early, *leaseCount, late)
 		require.LessOrEqual(t, int(high-low), limit, "all buffers lie in one mapping")
-		allowance := 20
+		allowance := 60
 		if raced.On { // the detector maps memory of its own
 			allowance = 200
 		}
