@@ -29,7 +29,9 @@ func TestPartitionsMergeAgain(t *testing.T) {
 		t.Run(fmt.Sprint("seed leaves: ", seedLeaves), func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				p := new(partition)
-				join := func(n int, seeds ...string) *memberlist.Finder { return p.join(t, fmt.Sprint("node:", n), n%2, seeds...) }
+				join := func(n int, seeds ...string) *memberlist.Finder {
+					return p.join(t, fmt.Sprint("node:", n), n%2, seeds...)
+				}
 				members := []*memberlist.Finder{join(0)}
 				seed := members[0].Bound()
 				for n := 1; n < 4; n++ {
