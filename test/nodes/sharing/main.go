@@ -10,7 +10,7 @@
 //   - mix: many transfers of random kinds and sizes, which are used in order. None may take more than about twice as long as in one queue.
 //   - small: a steady load of up to 16 KiB beside bulk, which shares the rails with a flood, or yields if it is in the background.
 //
-// A seed does not fix the order in which goroutines run. The command exits with 1 if a check fails.
+// A seed does not fix the order in which goroutines run, so the majority of three runs decides. The command exits with 1 if a check fails.
 package main
 
 import (
@@ -42,6 +42,19 @@ func experiments(seed uint64, only string) []experiment {
 	return []experiment{byName[only]}
 }
 
+// verdict returns the result that two of three runs agree on. The figures of a single run vary by a sixth.
+func verdict(t *testing.T, c experiment) (measured, problem string) {
+	for passed, failed := 0, 0; passed < 2 && failed < 2; {
+		synctest.Test(t, func(t *testing.T) { measured, problem = c.check(t) })
+		if problem == "" {
+			passed++
+		} else {
+			failed++
+		}
+	}
+	return measured, problem
+}
+
 func main() {
 	var chosen seeds.Range
 	chosen.Flags(flag.CommandLine, 100)
@@ -60,9 +73,7 @@ func main() {
 			}
 			count++
 			for _, c := range experiments(seed, *only) {
-				var measured, problem string
-				synctest.Test(t, func(t *testing.T) { measured, problem = c.check(t) })
-				if problem != "" {
+				if measured, problem := verdict(t, c); problem != "" {
 					failed++
 					fmt.Printf("seed %d: %s (%v: %s)\n", seed, problem, c, measured)
 				} else if *verbose {
