@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"strings"
 	"time"
 
@@ -69,13 +68,14 @@ func (n *Node) kill() (err error) {
 	return err
 }
 
-// freeze silences an actor, and reports whether that is possible. One that is being spawned needs a moment.
+// freeze silences an actor, and reports whether that is possible. One that is being spawned needs a moment. In virtual time, the first
+// pause lets its spawner finish, however busy the machine is.
 func freeze(p *actor.ActorProcess) bool {
-	for range 1000 {
+	for pause := time.Nanosecond; pause < 2*time.Second; pause *= 2 {
 		if local.Freeze(p) {
 			return true
 		}
-		runtime.Gosched()
+		time.Sleep(pause)
 	}
 	return false
 }

@@ -163,3 +163,24 @@ func TestKillEndsAwaits(t *testing.T) {
 		require.Zero(t, continued.Load())
 	})
 }
+
+func TestKillSilencesAnActorThatIsBeingSpawned(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		var handled atomic.Int64
+		c, spawned := actorstest.New(t, 1), make(chan *actor.PID)
+		root := c.Node(0).System.Root
+		slow := actor.WithOnInit(func(actor.Context) { time.Sleep(time.Millisecond) })
+		go func() {
+			spawned <- root.Spawn(actor.PropsFromFunc(func(c actor.Context) {
+				if _, ok := c.Message().([]byte); ok {
+					handled.Add(1)
+				}
+			}, slow))
+		}()
+		synctest.Wait()
+		c.Kill(0)
+		root.Send(<-spawned, []byte("work"))
+		synctest.Wait()
+		require.Zero(t, handled.Load())
+	})
+}
