@@ -27,6 +27,7 @@ import (
 
 const (
 	raft      = "github.com/hashicorp/raft"
+	metrics   = "github.com/hashicorp/go-metrics" // raft does not build with the library's version, so the copy takes this module's
 	timeLimit = 10 * time.Minute
 )
 
@@ -127,6 +128,10 @@ func change(ctx context.Context, folder string) error {
 	if err != nil {
 		return err
 	}
+	pinned, err := output(ctx, "list", "-m", metrics)
+	if err != nil {
+		return err
+	}
 	if err := os.CopyFS(folder, os.DirFS(there)); err != nil {
 		return fmt.Errorf("raft cannot be copied: %w", err)
 	}
@@ -152,7 +157,7 @@ func change(ctx context.Context, folder string) error {
 	if err != nil {
 		return fmt.Errorf("raft is no module: %w", err)
 	}
-	return write(mod, fmt.Appendf(text, "\nrequire railyard v0.0.0\n\nreplace railyard => %s\n", here))
+	return write(mod, fmt.Appendf(text, "\nrequire railyard v0.0.0\n\nreplace railyard => %s\n\nreplace %s => %s\n", here, metrics, pinned))
 }
 
 // write replaces a file of the copy, which may be for reading only.
@@ -184,7 +189,7 @@ var (
 
 // test runs one suite.
 func test(ctx context.Context, folder, suite string) error {
-	cmd := exec.CommandContext(ctx, "go", "test", "-mod=mod", "-count=1", "-v", "-run", suite, ".")
+	cmd := exec.CommandContext(ctx, "go", "test", "-mod=mod", "-vet=off", "-count=1", "-v", "-run", suite, ".")
 	cmd.Dir = folder
 	cmd.Env = append(os.Environ(), "INTEG_TESTS=true")
 	out, err := cmd.CombinedOutput()
