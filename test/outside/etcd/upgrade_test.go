@@ -35,7 +35,7 @@ func newLookup(*actors.Node) cluster.IdentityLookup { return disthash.New() }
 // buildEarlier returns this package's member program, built with the last release and disthash.
 func buildEarlier(t *testing.T) string {
 	tree := t.TempDir()
-	dir := filepath.Join(tree, "test", "etcd")
+	dir := filepath.Join(tree, "test", "outside", "etcd")
 	run := func(in string, args ...string) {
 		cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
 		cmd.Dir = in
