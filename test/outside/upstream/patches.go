@@ -13,6 +13,7 @@ type patch struct{ file, was, is string }
 const (
 	importRemote = `"github.com/asynkron/protoactor-go/remote"`
 	importRails  = `remote "railyard/test/outside/upstream/rails"`
+	spawnProbe   = "c.ActorSystem.Root.Spawn(actor.PropsFromProducer(func() actor.Actor { return probe }))"
 )
 
 // patches swap the remote. In each file that is the import, and that the system comes before its settings.
@@ -32,6 +33,9 @@ var patches = []patch{
 	// The test needs a dead letter. A local request that enters the mailbox before the actor has stopped times out instead.
 	{"cluster/cluster_test_tool/pubsub_test.go",
 		"member.ActorSystem.Root.Stop(pid2)", "suite.Require().NoError(member.ActorSystem.Root.StopFuture(pid2).Wait())"},
+	// The grain uses the probe's context, which exists only once the probe has started.
+	{"cluster/grain_context_test.go", spawnProbe,
+		"c.ActorSystem.Root.Send(" + spawnProbe + ", 0)\n\t_, late := probe.GetNextMessage(time.Minute)\n\tassert.NoError(t, late)"},
 	// It would go on waiting after its timeout.
 	{"cluster/cluster_test_tool/wait_helper.go", "debug.PrintStack()", "debug.PrintStack()\n\t\t\treturn"},
 }
