@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -58,4 +59,38 @@ func BenchmarkCalls(b *testing.B) {
 	before := used()
 	run(b.N)
 	b.ReportMetric(float64(used()-before)/float64(b.N), "cpu-ns/op")
+}
+
+// BenchmarkLocalCall is one caller and an actor of the same node. The larger messages show what it costs to copy them.
+func BenchmarkLocalCall(b *testing.B) {
+	type item struct {
+		ID   int
+		Name string
+	}
+	type order struct {
+		Items []item
+		Data  []byte
+	}
+	n := node(b, func(c *Config) { c.JSONTypes = map[string]any{"order": &order{}} })
+	pid := n.sys.Root.Spawn(actor.PropsFromFunc(func(ctx actor.Context) {
+		if _, ok := ctx.Message().(*order); ok {
+			ctx.Respond(true)
+		}
+	}))
+	for _, load := range []struct {
+		name    string
+		message *order
+	}{
+		{"small", &order{Items: []item{{1, "bolt"}}}},
+		{"3.3MB-of-bytes", &order{Data: make([]byte, 3_300_000)}},
+		{"7000-structs", &order{Items: slices.Repeat([]item{{1, "bolt"}}, 7000)}},
+	} {
+		b.Run(load.name, func(b *testing.B) {
+			for b.Loop() {
+				if _, err := n.Ask(b.Context(), pid, load.message); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
 }
