@@ -204,3 +204,24 @@ func TestCallsThatMeetACleanShutdownAreNoProblem(t *testing.T) {
 		assert.Empty(t, state(p.Node(0)))
 	})
 }
+
+func TestCallsWhoseRepliesCannotBeDecodedAreAProblem(t *testing.T) {
+	type newReply struct{ Cents int }
+	upgraded := actorstest.Configure(func(node int, cfg *actors.Config) {
+		if node == 1 {
+			cfg.JSONTypes = map[string]any{"reply": newReply{}}
+		}
+	})
+	virtual(t, "", func(t *testing.T) {
+		p := newPair(t, upgraded)
+		_, err := p.Node(1).System.Root.SpawnNamed(actor.PropsFromFunc(func(c actor.Context) {
+			if _, ok := c.Message().([]byte); ok {
+				c.Respond(newReply{5})
+			}
+		}), "service")
+		require.NoError(t, err)
+		require.ErrorIs(t, callers["call"](p.Node(0), p.Node(1).PID("service"), []byte{1}, time.Second), rma.ErrOutcomeUnknown)
+		assert.Regexp(t, `^1 call got no answer .*/service: .*unusable reply`, state(p.Node(0)))
+		assert.Equal(t, []snapshot.Outcomes{{Unknown: 1}}, p.Node(0).Snapshot().Outcomes)
+	})
+}
