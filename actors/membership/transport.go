@@ -120,7 +120,24 @@ func (t *transport) WriteToAddress(packet []byte, to memberlist.Address) (time.T
 func (t *transport) DialAddressTimeout(to memberlist.Address, limit time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(actors.FailFast(t.ctx), limit)
 	defer cancel()
-	return t.node.Dial(ctx, to.Name, nodeapi.MembersID)
+	conn, err := t.node.Dial(ctx, to.Name, nodeapi.MembersID)
+	if err != nil {
+		return nil, err
+	}
+	return dialed{conn}, nil
+}
+
+// dialed is a stream that a failed write closes. memberlist drops a stream whose label it cannot write without closing it, and the node
+// would keep that, and its ended session, for good.
+type dialed struct{ net.Conn }
+
+// Write implements net.Conn.
+func (d dialed) Write(b []byte) (int, error) {
+	n, err := d.Conn.Write(b)
+	if err != nil {
+		_ = d.Close() // err says more
+	}
+	return n, err
 }
 
 // Shutdown implements memberlist.Transport.
