@@ -80,6 +80,10 @@ func (t *trial) stall(ctx context.Context, f failure) (time.Duration, error) {
 		return 0, err
 	}
 	others := slices.DeleteFunc(slices.Clone(t.cluster.machines), func(m *machine) bool { return m == primary })
+	// fio ends without NBD's disconnect, so an earlier run may have left this node barred.
+	if err := t.command(ctx, primary, "admit", string(others[0].address)); err != nil {
+		return 0, err
+	}
 	var report fio.Report
 	ended := make(chan error, 1)
 	writing, done := context.WithCancel(ctx)
