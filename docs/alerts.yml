@@ -104,7 +104,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanizePercentage }} of the calls from {{ $labels.instance }} to {{ or $labels.kind \"actors\" }} get no answer"
-          what_to_do: "railyard top shows whether they have run. Look for a lost quorum or peer, an overloaded actor, or a short deadline."
+          what_to_do: "railyard top shows whether they have run. Look for a lost quorum or peer, an overloaded actor, a short deadline, or a changed reply type."
       - alert: RailyardNoQuorum
         expr: railyard_cluster_has_quorum == 0 unless railyard_cluster_left == 1
         for: 1m

@@ -53,7 +53,8 @@ type Outcomes struct {
 	// Kind is that of the grains called by grain.Ask, or by the cluster's Request with grain.Lookup. It is empty for Ask and AskAsync to
 	// a PID. After 64 kinds, further ones count as "(other)". Futures are not counted.
 	Kind string `json:"kind"`
-	// Answered counts the calls that got a reply that could be decoded, and Errors those whose handler answered with an error.
+	// Answered counts the calls that got a usable reply, and Errors those whose handler answered with an error. Of a durable grain, each
+	// answer counts as Answered, whatever it holds.
 	Answered uint64 `json:"answered"`
 	Errors   uint64 `json:"errors"`
 	// NotRun counts the calls that failed without running, and Unknown the failed calls that may have run.

@@ -127,8 +127,8 @@ func (t *transport) DialAddressTimeout(to memberlist.Address, limit time.Duratio
 	return dialed{conn}, nil
 }
 
-// dialed is a stream that a failed write closes. memberlist drops a stream whose label it cannot write without closing it, and the node
-// would keep that, and its ended session, for good.
+// dialed is a stream that closes itself when a write fails. memberlist does not close one whose label it cannot write, so the node would
+// otherwise keep the stream and its ended session forever.
 type dialed struct{ net.Conn }
 
 // Write implements net.Conn.

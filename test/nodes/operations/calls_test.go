@@ -205,7 +205,7 @@ func TestCallsThatMeetACleanShutdownAreNoProblem(t *testing.T) {
 	})
 }
 
-func TestCallsWhoseRepliesCannotBeDecodedAreAProblem(t *testing.T) {
+func TestCallsWithUnusableRepliesAreAProblem(t *testing.T) {
 	type newReply struct{ Cents int }
 	upgraded := actorstest.Configure(func(node int, cfg *actors.Config) {
 		if node == 1 {
@@ -223,5 +223,10 @@ func TestCallsWhoseRepliesCannotBeDecodedAreAProblem(t *testing.T) {
 		require.ErrorIs(t, callers["call"](p.Node(0), p.Node(1).PID("service"), []byte{1}, time.Second), rma.ErrOutcomeUnknown)
 		assert.Regexp(t, `^1 call got no answer .*/service: .*unusable reply`, state(p.Node(0)))
 		assert.Equal(t, []snapshot.Outcomes{{Unknown: 1}}, p.Node(0).Snapshot().Outcomes)
+
+		serve(t, p.Node(1), "bytes", 0)
+		_, err = actors.Ask[*actor.PID](t.Context(), p.Node(0).Node, p.Node(1).PID("bytes"), []byte{1})
+		require.ErrorIs(t, err, actors.ErrBadReply)
+		assert.Equal(t, []snapshot.Outcomes{{Unknown: 2}}, p.Node(0).Snapshot().Outcomes)
 	})
 }
