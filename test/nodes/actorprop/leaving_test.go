@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"railyard/actors"
+	"railyard/snapshot"
 )
 
 // shutDownUnderLoad shuts a node down while the others call it. Each call must be answered or not run, and Shutdown must not dawdle.
@@ -109,8 +111,16 @@ func (x *trial) shutDownAmongAwaits() {
 			send()
 		}
 	})
-	require.NoError(x.t, at.Shutdown(context.Background()))
+	before := at.Snapshot().Actors.Lost[snapshot.LostNoActor]
+	err = at.Shutdown(context.Background())
+	lost := int(at.Snapshot().Actors.Lost[snapshot.LostNoActor] - before) // late jobs that found the writer stopped
+	if lost == 0 {
+		require.NoError(x.t, err)
+	} else {
+		require.ErrorContains(x.t, err, fmt.Sprintf("lost during the shutdown: %d,", lost))
+	}
 	x.locked(func() {
+		x.check(x.begun+lost <= early+late, "of %d jobs, %d began, and %d were lost", early+late, x.begun, lost)
 		x.check(x.begun >= early && x.written == x.begun, "%d jobs arrived before Shutdown, %d began, and %d ended", early, x.begun, x.written)
 		x.check(time.Since(x.lastWrite) <= 10*x.delay+10*time.Millisecond, "Shutdown returned %v after the last job", time.Since(x.lastWrite))
 	})
