@@ -87,10 +87,17 @@ func (s *stress) round(ctx context.Context, number uint64) {
 	}
 	<-ctx.Done()
 	victim := 1 + int(number%2)
-	assert.NoError(s.t, s.cluster.Node(victim).Shutdown(context.Background()))
+	s.checkStop(s.cluster.Node(victim).Shutdown(context.Background()))
 	owners.Wait()
-	assert.NoError(s.t, s.cluster.Stop(victim))
+	s.checkStop(s.cluster.Stop(victim))
 	s.cluster.Restart(victim)
+}
+
+// checkStop accepts only the report of lost messages, since plain messages keep coming for actors that stop on purpose.
+func (s *stress) checkStop(err error) {
+	if err != nil {
+		assert.Regexp(s.t, `^messages that were lost during the shutdown: \d+, the last for "[^"]+" \((no_actor|session_ended)\)$`, err.Error())
+	}
 }
 
 func slotName(slot int) string { return fmt.Sprint("slot", slot) }
