@@ -18,6 +18,7 @@ import (
 	"railyard/actors"
 	"railyard/actors/actorstest"
 	"railyard/internal/support/errtext"
+	"railyard/snapshot"
 )
 
 var stressFor = flag.Duration("stress", 0, "run TestStress for this long, in real time")
@@ -87,13 +88,21 @@ func (s *stress) round(ctx context.Context, number uint64) {
 	}
 	<-ctx.Done()
 	victim := 1 + int(number%2)
-	s.checkStop(s.cluster.Node(victim).Shutdown(context.Background()))
+	node := s.cluster.Node(victim)
+	before := node.Snapshot().Actors.Lost
+	s.checkStop(node.Shutdown(context.Background()))
+	// Plain messages keep coming for actors that stop on purpose, and the node's own may be unconfirmed when its sessions end.
+	for cause, count := range node.Snapshot().Actors.Lost {
+		if cause != snapshot.LostNoActor && cause != snapshot.LostSessionEnded {
+			assert.Equal(s.t, before[cause], count, "messages lost during the shutdown as %s", cause)
+		}
+	}
 	owners.Wait()
 	s.checkStop(s.cluster.Stop(victim))
 	s.cluster.Restart(victim)
 }
 
-// checkStop accepts only the report of lost messages, since plain messages keep coming for actors that stop on purpose.
+// checkStop accepts only the report of lost messages.
 func (s *stress) checkStop(err error) {
 	if err != nil {
 		assert.Regexp(s.t, `^messages that were lost during the shutdown: \d+, the last for "[^"]+" \((no_actor|session_ended)\)$`, err.Error())
