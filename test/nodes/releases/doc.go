@@ -60,5 +60,5 @@
 //
 // A suspect cell is repeated on both sides, up to eight times. It is marked WORSE if each of its runs is worse than each of the
 // release's, unless intended.go names the cell, the figure, its worst value, the release and a reason. A mark does not fail the program.
-// The whole table takes about 14 minutes of CPU time.
+// The whole table takes about 22 minutes of CPU time, without --against.
 package main
