@@ -54,7 +54,7 @@
 //
 //   - processed is below 90 % of it;
 //   - failed is over a tenth higher;
-//   - unanswered or errors is higher;
+//   - unanswered or errors is higher, where a Shutdown that loses a message counts as an error, whatever it returns;
 //   - bystander-gap, neighbor-gap, Terminated or Shutdown is longer by over a tenth plus a second;
 //   - warnings is over twice as high.
 //

@@ -20,13 +20,7 @@ type intention struct {
 }
 
 // intended lists the differences from the last release that the report does not mark.
-var intended = []intention{{
-	cells:   `(publisher|rounds|job|pipeline|splitter|master)/(slow|slow-link|hung|cut-off)/restarts-.*|upload/slow/restarts-early.*`,
-	figure:  judge.Errors,
-	release: "v0.13.0",
-	worst:   1,
-	reason:  "Shutdown returns an error for the messages that it loses, where that release returned nil",
-}}
+var intended []intention
 
 func (i intention) allows(c program.Cell, d judge.Difference, release string) bool {
 	c.Past = program.NoPast

@@ -3,6 +3,7 @@ package judge
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"railyard/test/nodes/releases/internal/history"
@@ -17,8 +18,9 @@ type Figures struct {
 	BystanderGap, NeighborGap     time.Duration
 	// Terminated and Shutdown count from the start of the hub's Shutdown.
 	Terminated, Shutdown time.Duration
-	ShutdownErrors       int
-	Warnings             int
+	// ShutdownErrors is 1 if that Shutdown returned an error, or should have since it lost a message.
+	ShutdownErrors int
+	Warnings       int
 }
 
 // Measure returns the figures of a cell's run.
@@ -54,7 +56,7 @@ func measure(h *history.History, ignored []span) Figures {
 	if hub := h.Nodes[program.Hub]; hub.Leaving != 0 {
 		f.Terminated = span{hub.Leaving, cmp.Or(h.Nodes[program.Bystander].Terminated, h.End)}.without(ignored)
 		f.Shutdown = span{hub.Leaving, cmp.Or(hub.Gone, h.End)}.without(ignored)
-		if hub.Error != "" {
+		if hub.Error != "" || losesInShutdown(h, program.Hub) {
 			f.ShutdownErrors = 1
 		}
 	}
@@ -62,6 +64,14 @@ func measure(h *history.History, ignored []span) Figures {
 		f.Warnings += len(n.Warnings)
 	}
 	return f
+}
+
+// losesInShutdown reports whether a node lost one of its one-way messages while it shut down.
+func losesInShutdown(h *history.History, node int) bool {
+	during := span{h.Nodes[node].Leaving, cmp.Or(h.Nodes[node].Gone, h.End)}
+	return slices.ContainsFunc(h.Messages, func(m history.Message) bool {
+		return m.From == node && m.Op == program.Post && during.contains(m.Failed)
+	})
 }
 
 func longest(spans, ignored []span) (d time.Duration) {
