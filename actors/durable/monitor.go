@@ -32,10 +32,12 @@ var storedType = regexp.MustCompile(`^\{"Type":"([^"]*)"`)
 type monitor struct {
 	*host
 	status atomic.Pointer[snapshot.Store]
+	// refreshing admits one refresh at a time, so that an older reading never replaces a newer one.
+	refreshing chan struct{}
 }
 
 func newMonitor(h *host) actors.StoreMonitor {
-	m := &monitor{host: h}
+	m := &monitor{host: h, refreshing: make(chan struct{}, 1)}
 	m.status.Store(&snapshot.Store{InUse: true})
 	go func() {
 		for sleep(h.life, monitorEvery) {
@@ -56,6 +58,12 @@ func (m *monitor) Status() snapshot.Store {
 }
 
 func (m *monitor) refresh(ctx context.Context) {
+	select {
+	case m.refreshing <- struct{}{}:
+		defer func() { <-m.refreshing }()
+	case <-ctx.Done():
+		return
+	}
 	before := m.status.Load()
 	s := *before
 	all, err := m.failing(ctx)
