@@ -3,6 +3,7 @@ package rules
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -34,7 +35,9 @@ var workRules = []rule{
 		s.sendNotes("a", "b", 601)
 		s.sendNotes("b", "b", 602)
 		time.Sleep(3 * time.Second)
-		require.Equal(s.t, upTo(602), s.read("b").Log)
+		log := s.read("b").Log
+		require.ElementsMatch(s.t, upTo(602), log)
+		require.Equal(s.t, upTo(601), slices.DeleteFunc(log, func(n int) bool { return n == 602 }), "each sender has its own order")
 		s.sendNotes("a", "c", 1)
 		time.Sleep(50 * time.Millisecond)
 		require.Equal(s.t, []int{1}, s.read("c").Log, "it waits for no poll")
